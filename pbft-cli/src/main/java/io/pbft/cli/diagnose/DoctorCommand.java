@@ -5,6 +5,7 @@ import com.fasterxml.jackson.databind.node.ObjectNode;
 import io.pbft.checkpoint.StorageFailure;
 import io.pbft.checkpoint.durable.LmdbStateStore;
 import io.pbft.checkpoint.io.DirectoryLock;
+import io.pbft.checkpoint.journal.SegmentJournal;
 import io.pbft.cli.cluster.ClusterDirOption;
 import io.pbft.cli.cluster.ClusterDirectory;
 import io.pbft.cli.cluster.StatusCollector;
@@ -17,6 +18,7 @@ import io.pbft.replica.server.doctor.ClusterHealth;
 import io.pbft.replica.server.doctor.Diagnosis;
 import io.pbft.replica.server.doctor.Finding;
 import io.pbft.replica.server.doctor.StrictChecks;
+import io.pbft.replica.server.files.DirectoryMarkers;
 import io.pbft.replica.server.status.ProbeResult;
 import io.pbft.support.Exit;
 import io.pbft.support.text.Json;
@@ -84,6 +86,7 @@ public final class DoctorCommand implements Callable<Integer> {
         localDifferences(directory, health).ifPresent(text -> findings.replaceAll(each -> withDifferences(each, text)));
         List<Integer> lostPromises = new ArrayList<>();
         List<Integer> unreadable = new ArrayList<>();
+        List<Integer> inaccessible = new ArrayList<>();
         for (ProbeResult seen : health.replicas()) {
             if (seen.news() == null && !seen.silent() && directory.hostsReplica(seen.id())) {
                 ReplicaFolder folder = ReplicaFolder.of(directory.path(), seen.id());
@@ -91,8 +94,13 @@ public final class DoctorCommand implements Callable<Integer> {
                 LmdbStateStore.copyOnWriteFileSystem(folder.path())
                         .flatMap(type -> Diagnosis.checkCopyOnWrite(seen.id(), type))
                         .ifPresent(findings::add);
-                findings.addAll(checkDataDirectory(directory, cluster, seen.id(), lostPromises, unreadable));
+                findings.addAll(
+                        checkDataDirectory(directory, cluster, seen.id(), lostPromises, unreadable, inaccessible));
             }
+        }
+        // Without any other damage, the likely cause is that the wrong user runs this command.
+        if (!lostPromises.isEmpty() || !unreadable.isEmpty()) {
+            unreadable.addAll(inaccessible);
         }
         if (lostPromises.size() + unreadable.size() > cluster.quorum().faulty()) {
             // No replica may rejoin until a remount has shown that the unreadable journals are intact.
@@ -265,13 +273,15 @@ public final class DoctorCommand implements Callable<Integer> {
      *
      * @param lostPromises receives the replica's ID if it has lost journaled votes
      * @param unreadable receives the ID if read errors hide whether it has
+     * @param inaccessible receives the ID if the inspection fails, unless the journal is intact
      */
     private static List<Finding> checkDataDirectory(
             ClusterDirectory directory,
             ClusterConfig cluster,
             int id,
             List<Integer> lostPromises,
-            List<Integer> unreadable) {
+            List<Integer> unreadable,
+            List<Integer> inaccessible) {
         ReplicaFolder replicaFolder = ReplicaFolder.of(directory.path(), id);
         try {
             DirectoryInspection.requireKey(cluster, id, replicaFolder);
@@ -310,12 +320,25 @@ public final class DoctorCommand implements Callable<Integer> {
                 // The replica's process is alive, so the earlier findings already cover it.
                 return List.of();
             }
+            if (!hasIntactJournal(replicaFolder)) {
+                inaccessible.add(id);
+            }
             return List.of(new Finding(
                     false,
                     Finding.Kind.DATA_DIRECTORY_UNUSABLE.summary(id),
                     e.getMessage() + ".",
                     "Run pbft doctor as the replica's user, who must own all files in " + replicaFolder.path()
                             + ". If the error remains, correct the file that it names."));
+        }
+    }
+
+    private static boolean hasIntactJournal(ReplicaFolder folder) {
+        try {
+            return DirectoryMarkers.hasNeverStarted(folder)
+                    || (SegmentJournal.exists(folder.path())
+                            && !SegmentJournal.inspect(folder.path()).votesLost());
+        } catch (StorageFailure e) {
+            return e.isInUse();
         }
     }
 

@@ -80,6 +80,25 @@ class InspectCommandTest {
     }
 
     @Test
+    void doctorCountsJournalsThatItCannotListBeforeItAdvisesARejoin() throws IOException {
+        for (String replica : List.of("replica-2", "replica-3")) {
+            Files.delete(dir.resolve(replica + "/never-started"));
+            // Not even root can list a link to itself.
+            Files.createSymbolicLink(dir.resolve(replica + "/journal"), Path.of("journal"));
+        }
+        assertThat(CommandRun.of("doctor", "--dir", dir).out())
+                .as("wrong permissions alone are no reason for a restore")
+                .contains("[DATA_DIRECTORY_UNUSABLE]")
+                .doesNotContain("[TOO_MANY_JOURNALS_LOST]");
+
+        Files.delete(dir.resolve("replica-1/never-started"));
+
+        assertThat(CommandRun.of("doctor", "--dir", dir).out())
+                .contains("[TOO_MANY_JOURNALS_LOST]", "replicas [1, 2, 3]")
+                .doesNotContain("--id 1 --rejoin");
+    }
+
+    @Test
     void viewIsShownWithinItsEra() {
         ClusterDirectory folder = new ClusterDirectory(dir);
         ClusterConfig first = folder.readNewestConfig();
