@@ -4,14 +4,23 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.pbft.cli.ClusterFixture;
 import io.pbft.cli.CommandRun;
+import io.pbft.cli.backup.JournalOptions;
+import io.pbft.cli.backup.SuccessorState;
 import io.pbft.crypto.Digest;
 import io.pbft.crypto.Ed25519;
 import io.pbft.protocol.ClusterConfig;
+import io.pbft.protocol.governance.Genesis;
 import io.pbft.replica.server.net.FreePorts;
+import io.pbft.support.cluster.KnownEras;
+import io.pbft.support.text.Json;
 import java.io.IOException;
 import java.io.InputStream;
+import java.io.PrintWriter;
+import java.io.Writer;
+import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.HexFormat;
 import java.util.List;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Tag;
@@ -19,6 +28,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
+import picocli.CommandLine;
 
 /**
  * Checks that the disks of released clusters keep yielding the same repairs and successor, because organizations may derive them
@@ -54,26 +64,34 @@ class RecordedRecoveryTest {
         assertThat(Digest.of(Files.readAllBytes(file)).toHex()).isEqualTo(digest);
     }
 
-    /** The review derives the batches, ledger entries and state root again, at the time that the genesis names. */
+    /** Repeats the steps of {@code pbft genesis build} with the founders and the time of the recorded genesis. */
     @Test
-    void successorFollowsFromTheSameBackups() throws IOException {
+    void successorGenesisIsUnchanged() throws IOException {
         ReleasedArchive.unpack("/version-7.zip", temp);
-        Path genesis = temp.resolve("successor");
-        try (InputStream in = getClass().getResourceAsStream("/successor-of-version-7.txt")) {
-            Files.copy(in, genesis);
-        }
+        byte[] json = recordedGenesis();
+        ClusterConfig recorded = ClusterConfig.parse("genesis", json, new Ed25519());
+        JournalOptions options = CommandLine.populateCommand(
+                new JournalOptions(),
+                "--other-backup=" + temp.resolve("stopped-1.backup"),
+                "--other-backup=" + temp.resolve("stopped-2.backup"),
+                "--replay-service=" + temp.resolve("jars"));
+        SuccessorState.Sources sources = new SuccessorState.Sources(
+                temp.resolve("stopped-0.backup"), options, new PrintWriter(Writer.nullWriter()));
 
-        assertThat(ClusterFixture.run(
-                        "proposal",
-                        "show",
-                        "--dir=" + temp.resolve("new"),
-                        genesis,
-                        "--backup=" + temp.resolve("stopped-0.backup"),
-                        "--other-backup=" + temp.resolve("stopped-1.backup"),
-                        "--other-backup=" + temp.resolve("stopped-2.backup"),
-                        "--replay-service=" + temp.resolve("jars"),
-                        "--predecessor-genesis=" + temp.resolve("genesis.json")))
-                .contains("Verified backup");
+        SuccessorState state =
+                SuccessorState.verify(sources, KnownEras.read(temp.resolve("genesis.json")), recorded, temp);
+        ClusterConfig built =
+                Genesis.succeed(recorded, state.inheritance().lastConfig().parameters(), state.predecessor());
+
+        assertThat(Json.parse(built.toJson()).toString()).isEqualTo(new String(json, StandardCharsets.UTF_8));
+    }
+
+    /** Returns the content of the text block, without its checksum. */
+    private byte[] recordedGenesis() throws IOException {
+        try (InputStream in = getClass().getResourceAsStream("/successor-of-version-7.txt")) {
+            String hex = new String(in.readAllBytes(), StandardCharsets.UTF_8).replaceAll("-.*|\\s", "");
+            return HexFormat.of().parseHex(hex, 0, hex.length() - 8);
+        }
     }
 
     @Test
