@@ -176,6 +176,7 @@ class OutcomeSimulationTest {
                 new RepairEvidence(List.of(operator.history(3)), Optional.empty(), List.of(), reports);
 
         assertThatThrownBy(() -> RecoveryOperator.planner(false).prepare(evidence))
-                .hasMessageContaining("replica 3 lags behind");
+                .hasMessageContaining("replica 3 lags behind")
+                .hasMessageContaining("--at");
     }
 }

@@ -312,7 +312,7 @@ public final class RepairEvidence {
                 latest.cluster().parameters());
     }
 
-    /** Returns whether the local replicas only lag behind. Faulty peers are too few to cause this result. */
+    /** Returns whether the local replicas only lag behind. Liars can complete the healthy quorum, so --at overrides that test. */
     boolean hasClusterPassed(Repair repair, boolean isChosenByOperator) {
         long stableLater = reports.stream()
                 .filter(peer -> repair.dropsOutcome(peer.stableSeq()))

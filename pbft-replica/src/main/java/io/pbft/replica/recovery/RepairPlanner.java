@@ -51,7 +51,8 @@ public record RepairPlanner(
         if (evidence.hasClusterPassed(file.repair(), at.isPresent())) {
             throw new RecoveryException("cannot prepare a repair, because replica " + evidence.latest.id()
                     + " lags behind peers that have continued. Let it catch up. If 'pbft doctor' still advises a"
-                    + " repair, retry on the replica that it names");
+                    + " repair, retry on the replica that it names. If the peers only claim to be healthy, pass the"
+                    + " first batch to drop as --at");
         }
         return file.permitting(permission);
     }
