@@ -6,6 +6,7 @@ import io.pbft.protocol.wire.WireReader;
 import io.pbft.protocol.wire.WireWriter;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.stream.Stream;
 
 /**
  * A stored body in which references replace the bytes that its file already contains. Entries commit to the expanded body,
@@ -24,6 +25,10 @@ record CompactBody(List<Reference> references, Bytes tail) {
 
     /** Stands for {@code prefix}, followed by the content of {@code target}. */
     record Reference(Bytes prefix, Extent target) {}
+
+    Stream<Extent> targets() {
+        return references.stream().map(Reference::target);
+    }
 
     /** Returns the size of all targets in the units of {@link IndexRecord#referencedBlocks}. */
     int referencedBlocks() {

@@ -293,7 +293,12 @@ public final class LedgerCopier {
             if (!withBodies) {
                 return store(heads, proven.before(), proven.records(), List.of());
             }
-            List<IndexRecord> group = LedgerReader.firstGroup(proven.records());
+            List<IndexRecord> group = LedgerReader.firstGroup(proven.records()).stream()
+                    .takeWhile(record -> source.equals(local) || directory.isReadyFor(record))
+                    .toList();
+            if (group.isEmpty()) {
+                return NO_PROGRESS;
+            }
             return source.leadingBodies(group).thenCompose(bodies -> {
                 List<IndexRecord> valid = group.subList(0, countValid(group.subList(0, bodies.size()), bodies));
                 long bytes = bodies.stream()

@@ -66,6 +66,7 @@ public final class LedgerDirectory implements AutoCloseable {
 
     private final BodyCompactor compactor;
     private boolean hasCopiedCompactBody;
+    private boolean followsSources = true;
 
     /** An observer copies entries before its replay finds their feature level, so by default a copy follows its sources. */
     private BooleanSupplier mayCompact = () -> hasCopiedCompactBody;
@@ -106,6 +107,15 @@ public final class LedgerDirectory implements AutoCloseable {
     /** Writes compact bodies exactly while the thread-safe {@code condition} holds. Earlier releases cannot read them. */
     synchronized void compactIf(BooleanSupplier condition) {
         mayCompact = condition;
+        followsSources = false;
+    }
+
+    /**
+     * Returns false for a compact body that is ahead of a voter that does not compact yet. The voter may still be fetching
+     * the state with its feature level, and would fill its disk with expanded bodies meanwhile.
+     */
+    synchronized boolean isReadyFor(IndexRecord record) {
+        return !record.isCompact() || followsSources || mayCompact.getAsBoolean() || record.index() < frontier.size();
     }
 
     /** Continues the ledger from the frontier of a checkpoint: at startup, or after a rollback or a state transfer. */
@@ -474,7 +484,10 @@ public final class LedgerDirectory implements AutoCloseable {
                     (file, offset, bytes) -> CompletableFuture.completedFuture(files.readOrEmpty(file, offset, bytes)));
             Bytes found =
                     LedgerReader.await(reader.storedBodies(List.of(record))).get(0);
-            return found.equals(body.stream().reduce(Bytes::concat).orElseThrow()) ? record : null;
+            return found.size() >= length
+                            && found.equals(body.stream().reduce(Bytes::concat).orElseThrow())
+                    ? record
+                    : null;
         } catch (MalformedMessage e) {
             return null;
         }

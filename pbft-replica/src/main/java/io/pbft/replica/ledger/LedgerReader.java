@@ -12,18 +12,14 @@ import io.pbft.protocol.message.CheckpointCertificate;
 import io.pbft.protocol.proof.EraProofChain;
 import io.pbft.protocol.proof.EraProofChain.ProofResponse;
 import io.pbft.protocol.wire.WireReader;
-import io.pbft.replica.ledger.CompactBody.Extent;
 import io.pbft.replica.ledger.LedgerException.Cause;
 import java.util.ArrayList;
-import java.util.HashMap;
 import java.util.List;
-import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
 import java.util.function.BiConsumer;
 import java.util.function.Consumer;
 import java.util.function.UnaryOperator;
-import java.util.stream.Stream;
 
 /**
  * Reads and checks the files of an untrusted copy. Independent reads are issued together, so most methods take one
@@ -355,16 +351,15 @@ public final class LedgerReader {
 
     /** Reads and expands the bodies of a group without checking them. A body is short if its file is truncated. */
     CompletableFuture<List<Bytes>> storedBodies(List<IndexRecord> group) {
-        return leadingBodies(group)
-                .thenCompose(first -> first.size() == group.size()
-                        ? CompletableFuture.completedFuture(first)
-                        : storedBodies(group.subList(first.size(), group.size()))
-                                .thenApply(rest -> Stream.concat(first.stream(), rest.stream())
-                                        .toList()));
+        return expander(group).thenCompose(BodyExpander::all);
     }
 
     /** Returns those of the {@link #storedBodies} that a bounded number of reads can supply, and at least one. */
     CompletableFuture<List<Bytes>> leadingBodies(List<IndexRecord> group) {
+        return expander(group).thenCompose(BodyExpander::advance);
+    }
+
+    private CompletableFuture<BodyExpander> expander(List<IndexRecord> group) {
         List<CompletableFuture<List<Bytes>>> reads = new ArrayList<>();
         int first = 0;
         for (int end = 1; end <= group.size(); end++) {
@@ -374,33 +369,8 @@ public final class LedgerReader {
             }
         }
         return all(reads)
-                .thenCompose(parts ->
-                        expand(group, parts.stream().flatMap(List::stream).toList()));
-    }
-
-    private CompletableFuture<List<Bytes>> expand(List<IndexRecord> group, List<Bytes> stored) {
-        List<CompletableFuture<Bytes>> bodies = new ArrayList<>();
-        Map<Extent, CompletableFuture<Bytes>> reads = new HashMap<>();
-        for (IndexRecord record : group) {
-            CompactBody body = CompactBody.decode(record, stored.get(bodies.size()));
-            List<Extent> targets = body.references().stream()
-                    .map(CompactBody.Reference::target)
-                    .toList();
-            if (reads.size()
-                            + targets.stream()
-                                    .filter(target -> !reads.containsKey(target))
-                                    .count()
-                    > CompactBody.REFERENCES_MAX) {
-                break;
-            }
-            List<CompletableFuture<Bytes>> contents = targets.stream()
-                    .map(target -> reads.computeIfAbsent(
-                            target,
-                            next -> range(LedgerLayout.bodiesFile(record.index()), next.offset(), next.length())))
-                    .toList();
-            bodies.add(all(contents).thenApply(body::expand));
-        }
-        return all(bodies);
+                .thenApply(parts -> new BodyExpander(
+                        this, group, parts.stream().flatMap(List::stream).toList()));
     }
 
     private CompletableFuture<List<Bytes>> adjacentBodies(List<IndexRecord> records) {

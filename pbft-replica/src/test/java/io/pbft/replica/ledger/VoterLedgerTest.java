@@ -140,12 +140,35 @@ class VoterLedgerTest {
 
         VoterLedger joined = start(0, files);
         joined.useFeatureLevel(() -> level);
+        LedgerBody last = history.bodies.get(history.bodies.size() - 1);
+        int index = history.entries.size() - 1;
+        joined.append(new Effect.AppendLedger(
+                history.frontier(index), history.entries.get(index), last.batch(), last.leaves()));
+        joined.flushBeforeNextCheckpoint(new MemoryStateStore(new MemoryStateStore.Disk(), Runnable::run));
         joined.certify(history.head());
         runSeconds(5);
 
         assertComplete(joined);
         assertThat(files.size("bodies/0/0") / 100_000).isEqualTo(copies);
         assertThat(executed.size("bodies/0/0") / 100_000).isEqualTo(level == 5 ? 1 : 20);
+    }
+
+    @Test
+    void joiningReplicaDoesNotExpandTheLedgerWhileItFetchesTheState() {
+        history.execute(20, "x".repeat(100_000)).checkpoint();
+        VoterLedger peer = start(1, new MemoryLedgerFiles());
+        peer.useFeatureLevel(() -> 6);
+        executeAndCheckpoint(peer, history);
+        peer.certify(history.head());
+
+        VoterLedger joined = start(0, files);
+        joined.certify(history.head());
+        runSeconds(2);
+        joined.useFeatureLevel(() -> 6);
+        runSeconds(2);
+
+        assertComplete(joined);
+        assertThat(files.size("bodies/0/0") / 100_000).isEqualTo(2);
     }
 
     @Test
