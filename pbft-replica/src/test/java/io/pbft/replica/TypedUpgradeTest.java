@@ -79,6 +79,11 @@ class TypedUpgradeTest {
             }
         }
 
+        Shop retiring(String record) {
+            retireTimerRecord(record);
+            return this;
+        }
+
         Shop with(int version, Consumer<Transaction> migration) {
             onMigration(version, migration);
             return this;
@@ -219,6 +224,45 @@ class TypedUpgradeTest {
         Table<Integer, Bare> right = BARE.withRowVersion(2).withConversion(1, Row.class, old -> new Bare(old.id(), ""));
         assertThat(activate(2, new Shop(wrong, Expire.class))).contains("Bare.note was removed");
         assertThat(activate(2, new Shop(right, Expire.class))).isEqualTo(DONE);
+    }
+
+    @Test
+    void wayBackKeepsOrConvertsTheRecordAndUndoesNoMigration() {
+        replica.activate("pbft-features", 3, 6);
+        activate(1, new Shop(BARE, Expire.class));
+        activate(
+                2, new Shop(ROWS, Expire.class).with(2, tx -> ROWS.put(tx, new Row(-1, "migrated", Optional.of("x")))));
+        fill(1_200);
+        assertThat(activate(3, new Shop(BARE, Expire.class).with(2, tx -> {})))
+                .contains("Bare.note was removed", "next version number")
+                .endsWith("migrations are not undone");
+        assertThat(activate(3, new Shop(ROWS, Expire.class).with(2, tx -> {}))).isEqualTo(DONE);
+
+        Table<Integer, Bare> dropping =
+                BARE.withRowVersion(2).withConversion(1, Row.class, old -> new Bare(old.id(), old.text()));
+        assertThat(activate(4, new Shop(dropping, Expire.class).with(2, tx -> {})))
+                .isEqualTo(DONE);
+        assertThat(replica.finishBuilds("shop", () -> {})).isEmpty();
+        run(tx -> assertThat(dropping.get(tx, -1)).contains(new Bare(-1, "migrated")));
+    }
+
+    @Test
+    void retiredRecordCanBeRemovedAmongManyTimers() {
+        replica.activate("pbft-features", 3, 6);
+        activate(1, new Shop(ROWS, Expire.class, Bare.class));
+        fill(1_200);
+        assertThat(activate(2, new Shop(ROWS, Expire.class)))
+                .contains("too many", "retireTimerRecord")
+                .endsWith("undone");
+        assertThat(activate(2, new Shop(ROWS, Bare.class).retiring("Expire"))).contains("cannot read the timer t0");
+
+        run(tx -> tx.setTimer("unseen", tx.now().plusSeconds(1), new Bare(1, "")));
+        Shop next = new Shop(ROWS, Expire.class).retiring("Bare");
+        assertThatThrownBy(() -> Activation.decodeAll(next, store.state())).hasMessageContaining("timer unseen");
+        assertThat(activate(2, next)).isEqualTo(DONE);
+        run(tx -> assertThat(tx.timers().status("unseen").failure()).contains("Bare"));
+        assertThat(activate(3, new Shop(ROWS, Expire.class, Bare.class))).isEqualTo(DONE);
+        run(tx -> assertThat(tx.timers().status("unseen").failure()).startsWith("[BUG]"));
     }
 
     @Test

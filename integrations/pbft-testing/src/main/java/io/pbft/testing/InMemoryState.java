@@ -32,6 +32,7 @@ import io.pbft.replica.timer.DueTimers;
 import io.pbft.replica.timer.FailedTimers;
 import io.pbft.replica.timer.ScheduledTimer;
 import io.pbft.replica.timer.StateWithTimers;
+import io.pbft.replica.timer.TimerHold;
 import io.pbft.replica.timer.TimerSchedule;
 import java.time.Instant;
 import java.util.ArrayList;
@@ -183,14 +184,18 @@ public final class InMemoryState implements State {
                 .withResultBytesMax(Limits.RESULT_BYTES_MAX)
                 .nested(-1 - ++timerBatchCount);
         WorkBudget budget = new WorkBudget(() -> 1, Long.MAX_VALUE);
-        DueTimers.fire(context, budget, this::earliestTimer, limited(machine)::apply, (index, timer, work) -> {
-            try {
-                return new Input.Result(Outcome.EXECUTED, runOnWholeState(true, work));
-            } catch (RuntimeException e) {
-                failures.add(e);
-                return new Input.Result(Outcome.FAILED, Bytes.utf8(FailureText.describe(e)));
-            }
-        });
+        DueTimers.fire(
+                store.state(), context, budget, this::earliestTimer, limited(machine)::apply, (index, timer, work) -> {
+                    try {
+                        return new Input.Result(Outcome.EXECUTED, runOnWholeState(true, work));
+                    } catch (RuntimeException e) {
+                        Bytes text = Bytes.utf8(FailureText.describe(e));
+                        if (!TimerHold.excuses(store.state(), timer, text)) {
+                            failures.add(e);
+                        }
+                        return new Input.Result(Outcome.FAILED, text);
+                    }
+                });
     }
 
     /**

@@ -54,6 +54,8 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 
 /** Runs the gateway and {@code pbft call} in this JVM, against one cluster. */
 @Tag("slow")
@@ -467,14 +469,15 @@ class GatewayTest {
         assertThat(count("\"evicted\"")).isEqualTo("1");
     }
 
-    @Test
-    void callToASuspendedServiceReleasesItsKey() {
-        String name = "\"suspended\"";
+    @ParameterizedTest
+    @ValueSource(strings = {"SUSPENDED_BY_REPAIR", "INDEX_BUILDING"})
+    void temporaryRejectionReleasesItsKey(String code) {
+        String name = '"' + code + '"';
         try (KeyedOperations keys = new KeyedOperations(cluster.client(), FIRST_CLUSTER, data, PATIENT, 10, () -> 0)) {
             Answer answer = keys.submit(List.of(name), counted(name)).join();
             assertThat(answer.kind().status).isEqualTo(503);
-            assertThat(answer.code()).contains("SUSPENDED_BY_REPAIR");
-            keys.client().call(counted("\"resumed\""));
+            assertThat(answer.code()).contains(code);
+            keys.client().call(counted("end " + code));
         }
         assertRetriesExecuteOnce(data, List.of(name));
     }

@@ -59,9 +59,10 @@ final class ShopCluster implements AutoCloseable {
                 return query(operation, state);
             }
             gate.join();
-            if (operation.payload().equals(Bytes.utf8("\"suspended\""))
-                    && state.get(Bytes.utf8("\"resumed\"")).isEmpty()) {
-                throw new Rejection("SUSPENDED_BY_REPAIR", "a repair has suspended it");
+            String code = operation.payload().toUtf8().replace("\"", "");
+            if (code.matches("SUSPENDED_BY_REPAIR|INDEX_BUILDING")
+                    && state.get(Bytes.utf8("end " + code)).isEmpty()) {
+                throw new Rejection(code, "retry later");
             }
             Bytes count = Bytes.utf8(Integer.toString(
                     Integer.parseInt(countOf(operation.payload(), state).toUtf8()) + 1));

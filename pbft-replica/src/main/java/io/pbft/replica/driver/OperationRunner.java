@@ -250,7 +250,7 @@ final class OperationRunner {
                 newOperation(batch, new Effect.OperationCall(FiredTimer.CLIENT, Bytes.EMPTY), Limits.RESULT_BYTES_MAX);
         Supplier<Optional<ScheduledTimer>> next = () -> timerOutcomeBytes > 0 ? earliestTimer() : Optional.empty();
         boolean keepsPayloads = settings.isActive(Feature.JAR_LEVELS);
-        return DueTimers.fire(context, workBudget, keepsPayloads, next, stateMachine::apply, (index, timer, work) -> {
+        DueTimers.Transactions transactions = (index, timer, work) -> {
             tracker.begin(
                     ServiceCallTracker.Kind.TIMER,
                     FiredTimer.CLIENT,
@@ -262,7 +262,9 @@ final class OperationRunner {
             OperationView view = openView(timer.payer(), events);
             // The result is only hashed for the ledger, so it counts against no budget.
             return closeView(view, runCatching(OperationFailure.Kind.TIMER, FiredTimer.CLIENT, () -> work.apply(view)));
-        });
+        };
+        return DueTimers.fire(
+                store.state(), context, workBudget, keepsPayloads, next, stateMachine::apply, transactions);
     }
 
     /** Suspends a service for a repair. The null request that follows updates the next deadline. */

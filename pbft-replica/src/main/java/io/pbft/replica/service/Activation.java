@@ -8,6 +8,7 @@ import io.pbft.protocol.service.Format;
 import io.pbft.protocol.service.Service;
 import io.pbft.protocol.service.TypeSchema;
 import io.pbft.protocol.service.TypedOperations;
+import io.pbft.protocol.service.rules.JarBehavior;
 import io.pbft.replica.Operation;
 import io.pbft.replica.StateMachine;
 import io.pbft.replica.limits.MeteredState;
@@ -21,6 +22,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.Set;
 import java.util.TreeMap;
 import org.jetbrains.annotations.ApiStatus;
 
@@ -31,6 +33,9 @@ import org.jetbrains.annotations.ApiStatus;
 @ApiStatus.Internal
 @SuppressWarnings("exports")
 public final class Activation {
+    private static final String WAY_BACK = ". To go back, give the old handlers the next version number, and keep the"
+            + " stored records. Only a conversion drops a row's field, and migrations are not undone";
+
     private Activation() {}
 
     /** Describes the data that a version expects. */
@@ -74,11 +79,15 @@ public final class Activation {
         ServiceSchema next = schemaOf(provider);
         checkRows(before.map(ServiceSchema::tables).orElse(Map.of()), next, tables, metered);
         typed.ifPresent(service -> checkTimers(
-                before.flatMap(ServiceSchema::timers), next.timers().orElseThrow(), timersOf(service, own)));
+                before.flatMap(ServiceSchema::timers),
+                next.timers().orElseThrow(),
+                service.retiredTimers,
+                timersOf(service, own)));
         tables.activate(
                 MeteredState.of(own),
                 version,
                 before.isPresent() && !before.get().tables().isEmpty());
+        BuildingMachine.releaseTimers(own);
         return typed.isPresent() ? next : new ServiceSchema(migrated.orElse(0), next.tables(), next.timers());
     }
 
@@ -102,19 +111,26 @@ public final class Activation {
                         .requireUnaffected(
                                 "cannot read the rows of the table " + table + ", because " + change.get(),
                                 "Undo the change, or raise the table's row version and add a conversion from the old"
-                                        + " record");
+                                        + " record" + (JarBehavior.REMOVAL_REMEDIES.applies() ? WAY_BACK : ""));
             }
         });
     }
 
-    private static void checkTimers(Optional<TypeSchema> before, TypeSchema next, StoredValues timers) {
-        if (before.isEmpty()) {
+    private static void checkTimers(
+            Optional<TypeSchema> before, TypeSchema next, Set<String> retired, StoredValues timers) {
+        boolean hasRemedies = JarBehavior.REMOVAL_REMEDIES.applies();
+        Set<String> exempt = hasRemedies ? retired : Set.of();
+        if (before.isEmpty() || !exempt.isEmpty()) {
             timers.decode(StoredValues.CHECKED_BYTES_MAX);
         }
-        before.flatMap(next::findIncompatibility)
+        before.map(stored -> exempt.isEmpty() ? stored : stored.withoutRemoved(exempt, next))
+                .flatMap(next::findIncompatibility)
                 .ifPresent(change -> timers.requireUnaffected(
                         "cannot read the waiting and failed timers, because " + change,
-                        "Keep the old record and its handler, and give a changed record a new name"));
+                        "Keep the old record and its handler, and give a changed record a new name"
+                                + (hasRemedies
+                                        ? ". If no timer has a removed record, call retireTimerRecord" + WAY_BACK
+                                        : "")));
     }
 
     /**

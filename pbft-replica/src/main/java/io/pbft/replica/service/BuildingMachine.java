@@ -5,11 +5,13 @@ import io.pbft.checkpoint.StateView;
 import io.pbft.crypto.Bytes;
 import io.pbft.protocol.ledger.FiredTimer;
 import io.pbft.protocol.membership.JarRules;
+import io.pbft.protocol.service.rules.JarBehavior;
 import io.pbft.replica.Operation;
 import io.pbft.replica.StateMachine;
 import io.pbft.replica.limits.MeteredState;
 import io.pbft.replica.limits.WorkMeter;
 import io.pbft.replica.table.TableChanges;
+import io.pbft.replica.timer.TimerHold;
 import io.pbft.replica.timer.TimerSchedule;
 import java.util.function.Supplier;
 
@@ -24,8 +26,12 @@ record BuildingMachine(StateMachine inner, ServiceProvider provider, JarRules ru
         String previous =
                 payload.view(TableChanges.ROUTE.size(), payload.size()).toUtf8();
         Supplier<Bytes> step = () -> {
-            if (new TableChanges(provider.tables()).onTimer(MeteredState.of(state), previous)
-                    && state.timers() instanceof TimerSchedule schedule) {
+            int builds = JarBehavior.WAITS_FOR_BUILDS.applies() ? TableChanges.countBuilds(state) : 0;
+            boolean hasEnded = new TableChanges(provider.tables()).onTimer(MeteredState.of(state), previous);
+            if (hasEnded || (builds > 0 && TableChanges.countBuilds(state) < builds)) {
+                releaseTimers(state);
+            }
+            if (hasEnded && state.timers() instanceof TimerSchedule schedule) {
                 // A timer may have failed only because its index was not complete yet.
                 schedule.retryFailed();
             }
@@ -34,6 +40,14 @@ record BuildingMachine(StateMachine inner, ServiceProvider provider, JarRules ru
         // A step limits itself, and must outlast a row that uses up the limit of an operation.
         return WorkMeter.runMigration(
                 rules, () -> JarCode.run(provider.getClass().getClassLoader(), step));
+    }
+
+    /** Lets the held timers try again. If one still lacks its index, it renews the hold. */
+    static void releaseTimers(State own) {
+        if (JarBehavior.WAITS_FOR_BUILDS.applies()
+                && own.timers().within(TableChanges.ROUTE) instanceof TimerSchedule schedule) {
+            TimerHold.reset(schedule, TableChanges.TIMER_NAME);
+        }
     }
 
     @Override

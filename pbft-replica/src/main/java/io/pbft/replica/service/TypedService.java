@@ -17,6 +17,8 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.Set;
+import java.util.TreeSet;
 import java.util.function.BiConsumer;
 import java.util.function.BiFunction;
 import java.util.function.Consumer;
@@ -44,6 +46,7 @@ import org.jspecify.annotations.Nullable;
  */
 public abstract class TypedService implements ServiceProvider {
     final Migrations migrations = new Migrations();
+    final Set<String> retiredTimers = new TreeSet<>();
     private final String name;
     private final Map<Class<?>, TypedDispatcher.Handler> handlers = new LinkedHashMap<>();
     private final Tables tables;
@@ -94,6 +97,16 @@ public abstract class TypedService implements ServiceProvider {
     protected void onMigration(int version, Consumer<Transaction> migration) {
         // This method is not final, because a jar for release 0.6.0 may declare the same signature.
         migrations.add(version, migration);
+    }
+
+    /**
+     * States that no waiting or failed timer has the record with this simple name, so that this version can remove it although
+     * the timers are too many for an activation to read. {@code pbft service try} checks every timer. If one remains, it fails at
+     * its deadline, and fires again once a version restores its handler. It needs feature level 6.
+     */
+    protected void retireTimerRecord(String simpleName) {
+        // This method is not final, because a jar for an earlier release may declare the same signature.
+        retiredTimers.add(simpleName);
     }
 
     Transaction newTransaction(Operation operation, State state) {

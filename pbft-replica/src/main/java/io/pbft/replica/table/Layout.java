@@ -3,6 +3,7 @@ package io.pbft.replica.table;
 import io.pbft.checkpoint.State;
 import io.pbft.checkpoint.StateView;
 import io.pbft.crypto.Bytes;
+import io.pbft.protocol.membership.ServiceCondition;
 import io.pbft.protocol.service.Rejection;
 import io.pbft.protocol.service.rules.JarBehavior;
 import io.pbft.replica.limits.WorkMeter;
@@ -178,7 +179,7 @@ final class Layout {
         if (!check(view).orElse(declared).contains(index.name + "=" + index.keyType)
                 || view.get(buildOf(index.name)).isPresent()) {
             if (JarBehavior.BACKGROUND_TABLE_CHANGES.applies()) {
-                throw building(index);
+                throw building(view, index);
             }
             throw new IllegalStateException("the index " + index.name + " of the table " + table + " is not built yet."
                     + " List the table in the service's tables(), or call buildIndexes until it returns true");
@@ -191,10 +192,22 @@ final class Layout {
         }
     }
 
-    Rejection building(Index<?> index) {
+    Rejection building(StateView view, Index<?> index) {
+        String problem = "the index " + index.name + " of the table " + table + " is not built yet";
+        if (JarBehavior.WAITS_FOR_BUILDS.applies()) {
+            if (isMigrating()) {
+                return new Rejection(
+                        ServiceCondition.BUILDING_CODE,
+                        problem + ", and builds follow the migration. Read the table with rows() instead");
+            } else if (Pass.read(view, table).map(Pass::isFinished).orElse(true)) {
+                return new Rejection(
+                        "INDEX_INCOMPLETE",
+                        problem + ", and no build is running. Activate a version that lists the table with this index");
+            }
+        }
         return new Rejection(
-                "INDEX_BUILDING",
-                "the index " + index.name + " of the table " + table + " is not built yet. Builds follow the migration"
+                ServiceCondition.BUILDING_CODE,
+                problem + ". Builds follow the migration"
                         + " if the service lists the table, so retry when pbft status no longer shows it");
     }
 

@@ -183,7 +183,7 @@ public final class Range<V> {
         } else if ((current.isPresent() || !JarBehavior.SWEPT_INDEXES.applies())
                 && (Layout.isMigrating() || !table.layout.isVerified(view))
                 && current.flatMap(view::get).isEmpty()) {
-            throw table.layout.building(used);
+            throw table.layout.building(view, used);
         }
     }
 

@@ -318,14 +318,14 @@ public final class Table<K, V> {
             new Scan(view, layout.rows(), Bytes.EMPTY).forEachRemaining(row -> {
                 Optional<Bytes> entry = entry(index, row.key(), decode(row.key(), row.value()));
                 if (entry.isPresent() && view.get(entry.get()).isEmpty()) {
-                    throw layout.building(index);
+                    throw layout.building(view, index);
                 }
             });
             if (view instanceof State state) {
                 state.put(layout.codeOf(index.name), CHECKED);
             }
         } else if (!stored.equals(CHECKED) && !stored.equals(digest(index))) {
-            throw layout.building(index);
+            throw layout.building(view, index);
         }
     }
 

@@ -74,6 +74,12 @@ public final class TableChanges {
         return Scan.any(view, Layout.path(Layout.LAYOUTS));
     }
 
+    /** Returns the number of indexes whose build has not ended. */
+    public static int countBuilds(StateView view) {
+        return view.scan(Layout.path(Layout.BUILDS), Bytes.EMPTY, Integer.MAX_VALUE)
+                .size();
+    }
+
     public static boolean hasRows(StateView view, String table) {
         return Scan.any(view, Layout.path(table))
                 && !view.get(Layout.path(Layout.LAYOUTS, table)).equals(Optional.of(Layout.DROPPED));

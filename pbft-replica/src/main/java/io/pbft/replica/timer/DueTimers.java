@@ -2,6 +2,7 @@ package io.pbft.replica.timer;
 
 import io.pbft.checkpoint.ServiceTimers;
 import io.pbft.checkpoint.State;
+import io.pbft.checkpoint.StateView;
 import io.pbft.crypto.Bytes;
 import io.pbft.protocol.Limits;
 import io.pbft.protocol.Outcome;
@@ -41,20 +42,23 @@ public final class DueTimers {
     /**
      * Fires the timers that are due at the time of {@code context}, up to the limits of one batch.
      *
+     * @param current the whole state, whose reads count against no budget
      * @param budget the budget of the batch, or null if it has none
      * @param earliest returns the next waiting timer of the current state
      */
     public static List<Input.TimerResult> fire(
+            StateView current,
             Operation context,
             @Nullable WorkBudget budget,
             Supplier<Optional<ScheduledTimer>> earliest,
             BiFunction<Operation, State, Bytes> machine,
             Transactions transactions) {
-        return fire(context, budget, true, earliest, machine, transactions);
+        return fire(current, context, budget, true, earliest, machine, transactions);
     }
 
     /** @param keepsPayloads whether a failed timer can fire again, which needs feature level 5 */
     public static List<Input.TimerResult> fire(
+            StateView current,
             Operation context,
             @Nullable WorkBudget budget,
             boolean keepsPayloads,
@@ -85,7 +89,13 @@ public final class DueTimers {
             });
             Input.Result result = deliver.apply(timer.content());
             ServiceCallTracker.ofThisThread().onResult(result.outcome());
-            if (result.outcome() != Outcome.EXECUTED && !isFailureRecordedByLayer(timer, result, deliver)) {
+            if (result.outcome() != Outcome.EXECUTED && TimerHold.excuses(current, timer, result.content())) {
+                // The rollback has restored the timer, so it keeps its position.
+                transactions.run(index, timer, state -> {
+                    TimerHold.activate(state, timer.service());
+                    return Bytes.EMPTY;
+                });
+            } else if (result.outcome() != Outcome.EXECUTED && !isFailureRecordedByLayer(timer, result, deliver)) {
                 transactions.run(index, timer, state -> {
                     new TimerSchedule(state).recordFailure(timer, result.content(), keepsPayloads);
                     return Bytes.EMPTY;

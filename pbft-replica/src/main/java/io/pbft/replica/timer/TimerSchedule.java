@@ -24,6 +24,7 @@ import java.util.function.Predicate;
  * KEY_PREFIX 'd' route time name         -> the key of that entry, while the timer is waiting
  * KEY_PREFIX 'f' route round time name   -> the key of that entry, if the timer has failed and kept its payload
  * KEY_PREFIX 'c' route                   -> {@link FailedTimers}
+ * KEY_PREFIX 'h' service                 -> {@link TimerHold}
  * </pre>
  *
  * @param state the whole state, including these keys
@@ -136,7 +137,7 @@ public record TimerSchedule(
         return state.get(nameKey(route, name)).map(ScheduledTimer::decode);
     }
 
-    /** Returns the waiting or retried timer with the earliest deadline, among the services that are not paused. */
+    /** Returns the waiting or retried timer with the earliest deadline, unless it is held or its service is paused. */
     public Optional<ScheduledTimer> earliest(Predicate<String> isPaused) {
         List<ScheduledTimer> candidates = new ArrayList<>();
         for (FailedTimers failed : FailedTimers.all(state)) {
@@ -157,7 +158,7 @@ public record TimerSchedule(
                     1);
         }
         return candidates.stream()
-                .filter(timer -> !isPaused.test(timer.service()))
+                .filter(timer -> !isPaused.test(timer.service()) && !TimerHold.holds(state, timer))
                 .reduce((earliest, timer) -> timer.timeMillis() < earliest.timeMillis() ? timer : earliest);
     }
 
@@ -170,7 +171,7 @@ public record TimerSchedule(
         return keyOf(BY_NAME_PREFIX, route).toBytes();
     }
 
-    private static Bytes nameKey(Bytes route, String name) {
+    static Bytes nameKey(Bytes route, String name) {
         return keyOf(BY_NAME_PREFIX, route).toBytes().concat(Bytes.utf8(name));
     }
 

@@ -21,11 +21,15 @@ import java.util.TreeMap;
 public record ServiceCondition(String service, String kind, String table, long count) {
     public static final String SUSPENDED = "suspended";
     public static final String FAILED_TIMERS = "failed-timers";
+    public static final String HELD_TIMERS = "held-timers";
     public static final String FAILED_ROWS = "failed-rows";
     public static final String STALE_INDEXES = "stale-indexes";
 
     /** The code with which replicas reject a call to a suspended service. */
     public static final String SUSPENDED_CODE = "SUSPENDED_BY_REPAIR";
+
+    /** The code with which a table rejects a read of an index until its build ends. */
+    public static final String BUILDING_CODE = "INDEX_BUILDING";
 
     public ServiceCondition {
         if (!(service + kind + table).matches("[!-~]{1,256}")) {
@@ -60,6 +64,7 @@ public record ServiceCondition(String service, String kind, String table, long c
         return switch (kind) {
             case SUSPENDED -> "was suspended by a repair, and rejects all calls";
             case FAILED_TIMERS -> "has " + count + " failed timer" + plural;
+            case HELD_TIMERS -> "holds its timers until an index is built";
             case "checking", "building", "converting", "dropping" ->
                 "is " + kind + " the table " + table + " (" + count + " rows and index entries so far)";
             case FAILED_ROWS -> "has at least " + count + " failed row" + plural + " in the table " + table;

@@ -59,6 +59,17 @@ public record TypeSchema(List<Type> types) {
         return new TypeSchema(builder.types);
     }
 
+    /** Returns this schema {@linkplain #ofRecords of records} without those of the named records that {@code next} lacks. */
+    public TypeSchema withoutRemoved(Set<String> names, TypeSchema next) {
+        Map<String, Part> kept = new TreeMap<>(types.get(0).parts);
+        kept.keySet()
+                .removeIf(
+                        name -> names.contains(name) && !next.types.get(0).parts.containsKey(name));
+        List<Type> all = new ArrayList<>(types);
+        all.set(0, new Type(UNION, "", kept));
+        return new TypeSchema(all);
+    }
+
     private record Pair(int stored, int next, String location) {}
 
     /** Names the first change that prevents this type from reading every value of the stored type. */

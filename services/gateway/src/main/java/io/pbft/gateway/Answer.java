@@ -15,6 +15,7 @@ import io.pbft.protocol.service.Rejection;
 import io.pbft.protocol.service.TypedOperations;
 import io.pbft.support.text.Json;
 import java.util.Optional;
+import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 
 /**
@@ -24,6 +25,9 @@ import java.util.concurrent.CompletableFuture;
  * @param reply the result and its position, if the operation was executed or its failure has a receipt
  */
 public record Answer(Kind kind, String error, Optional<Reply> reply) {
+    private static final Set<String> TEMPORARY_CODES =
+            Set.of(ServiceCondition.SUSPENDED_CODE, ServiceCondition.BUILDING_CODE);
+
     public enum Kind {
         EXECUTED("executed", 200),
         /** The service refused the operation, which changed nothing. */
@@ -89,8 +93,8 @@ public record Answer(Kind kind, String error, Optional<Reply> reply) {
         String message = String.valueOf(failure.getMessage());
         if (failure instanceof OperationFailedException failed) {
             Answer answer = failed.receipt().map(Answer::of).orElseGet(() -> new Answer(Kind.FAILED, message));
-            // A suspended service has not seen the operation, so the caller may repeat it with the same key.
-            return failed.code().equals(Optional.of(ServiceCondition.SUSPENDED_CODE))
+            // The operation has changed nothing and can succeed later, so the caller may repeat it with the same key.
+            return failed.code().filter(TEMPORARY_CODES::contains).isPresent()
                     ? new Answer(Kind.REJECTED, answer.error, answer.reply)
                     : answer;
         }

@@ -305,7 +305,7 @@ final class UserApplication implements Application {
             Supplier<Optional<ScheduledTimer>> next =
                     () -> schedule.earliest(service -> false).filter(timer -> left.getAndDecrement() > 0);
             try {
-                DueTimers.fire(context, null, next, this::fire, (index, timer, work) -> {
+                DueTimers.fire(wholeState, context, null, next, this::fire, (index, timer, work) -> {
                     Outcome outcome = Outcome.of(context, wholeState, work);
                     outcome.applyWritesTo(wholeState);
                     return outcome.failure()

@@ -58,7 +58,8 @@ public final class JarChanges {
                     Reason.INVALID_REQUEST,
                     "cannot activate " + jar.describe() + ", because the service is at version "
                             + active.get().version() + ". The next jar must have version "
-                            + (active.get().version() + 1));
+                            + (active.get().version() + 1)
+                            + (jar.version() < active.get().version() ? ", even if it restores earlier handlers" : ""));
         }
         return change(jar, active);
     }

@@ -18,6 +18,7 @@ import io.pbft.replica.server.config.ServiceBuild;
 import io.pbft.replica.service.PinnedServices;
 import io.pbft.replica.table.TableProgress;
 import io.pbft.replica.timer.FailedTimers;
+import io.pbft.replica.timer.TimerHold;
 import java.time.zone.ZoneRulesProvider;
 import java.util.ArrayList;
 import java.util.List;
@@ -121,6 +122,9 @@ public final class ServiceReporter {
                 boolean isEarlier = stored.jars().contains(jar) && (rules == null || !rules.has(Feature.JAR_LEVELS));
                 if (!jar.isRetired() && !isEarlier) {
                     TableProgress.read(store.state(), jar.service()).forEach(table -> addTable(table, found));
+                    if (TimerHold.isActiveFor(store.state(), jar.service())) {
+                        found.add(new ServiceCondition(jar.service(), ServiceCondition.HELD_TIMERS, "", 0));
+                    }
                 }
             }
             conditions = found.stream().limit(CONDITIONS_MAX).toList();

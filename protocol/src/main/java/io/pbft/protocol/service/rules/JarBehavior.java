@@ -22,6 +22,12 @@ public enum JarBehavior {
     /** The jar can use the generators of the module {@code jdk.random}. */
     JDK_GENERATORS(5),
 
+    /** A timer that needs a building index waits with the service's other timers, and only a running build invites a retry. */
+    WAITS_FOR_BUILDS(6),
+
+    /** The refusal of a changed type explains how to return to earlier code, and exempts the retired records of timers. */
+    REMOVAL_REMEDIES(6),
+
     /** Indexes are built and tables are dropped in the background, and a read of an incomplete index is rejected. */
     BACKGROUND_TABLE_CHANGES(5),
 
