@@ -17,6 +17,7 @@ import java.nio.file.attribute.PosixFileAttributes;
 import java.nio.file.attribute.PosixFilePermissions;
 import java.util.Optional;
 import java.util.Set;
+import java.util.function.Function;
 
 /**
  * Moves a quarantined ledger into a rebuilt data directory, because it may be too large to fetch again and may be the last
@@ -29,17 +30,28 @@ final class LedgerCarryOver {
 
     private LedgerCarryOver() {}
 
-    /** Moves the ledger of {@code from}, if it has one, and gives the new directories to {@code owner}. */
+    /** Moves the ledger of {@code from} and the jars that its replay needs, and gives the new directories to {@code owner}. */
     static void move(ReplicaFolder from, ReplicaFolder to, PosixFileAttributes owner) throws IOException {
         if (!Files.isDirectory(from.path(), LinkOption.NOFOLLOW_LINKS)) {
             return;
         }
-        Files.walkFileTree(from.ledger(), Set.of(), DEPTH, new SimpleFileVisitor<>() {
+        moveFiles(from.ledger(), to.ledger(), VoterLedger::nameAfterRecovery, owner);
+        // A planted jar never runs, because the replica checks the content against an activated digest.
+        moveFiles(
+                from.keptJars(),
+                to.keptJars(),
+                name -> Optional.of(name).filter(jar -> jar.matches("[0-9a-f]{64}\\.jar")),
+                owner);
+    }
+
+    private static void moveFiles(
+            Path from, Path to, Function<String, Optional<String>> newName, PosixFileAttributes owner)
+            throws IOException {
+        Files.walkFileTree(from, Set.of(), DEPTH, new SimpleFileVisitor<>() {
             @Override
             public FileVisitResult visitFile(Path file, BasicFileAttributes attributes) throws IOException {
-                Optional<Path> target = VoterLedger.nameAfterRecovery(
-                                from.ledger().relativize(file).toString())
-                        .map(to.ledger()::resolve)
+                Optional<Path> target = newName.apply(from.relativize(file).toString())
+                        .map(to::resolve)
                         .filter(Files::notExists);
                 if (target.isPresent()
                         && attributes.isRegularFile()

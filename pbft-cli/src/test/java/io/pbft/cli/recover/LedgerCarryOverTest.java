@@ -20,6 +20,19 @@ class LedgerCarryOverTest {
     private Path dir;
 
     @Test
+    void keptJarsMove() throws IOException {
+        ReplicaFolder from = new ReplicaFolder(dir.resolve("quarantined"));
+        ReplicaFolder to = new ReplicaFolder(dir.resolve("rebuilt"));
+        String name = "a".repeat(64) + ".jar";
+        Files.writeString(Files.createDirectories(from.keptJars()).resolve(name), "jar");
+        Files.writeString(from.keptJars().resolve("script"), "other");
+
+        LedgerCarryOver.move(from, to, Files.readAttributes(dir, PosixFileAttributes.class));
+
+        assertThat(to.keptJars().toFile().list()).containsExactly(name);
+    }
+
+    @Test
     void onlyPlainDataFilesMove() throws IOException {
         ReplicaFolder from = new ReplicaFolder(dir.resolve("quarantined"));
         ReplicaFolder to = new ReplicaFolder(Files.createDirectory(dir.resolve("rebuilt")));

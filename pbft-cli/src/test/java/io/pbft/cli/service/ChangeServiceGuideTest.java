@@ -6,15 +6,18 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.pbft.cli.ClusterFixture;
 import io.pbft.cli.CommandRun;
+import io.pbft.cli.Eventually;
 import io.pbft.client.ClientConfig;
 import io.pbft.client.PbftClient;
 import io.pbft.client.admin.AdminClient;
 import io.pbft.client.service.TypedClient;
 import io.pbft.crypto.Ed25519;
 import io.pbft.protocol.ClusterConfig;
+import io.pbft.protocol.ProtocolParameters;
 import io.pbft.protocol.service.Command;
 import io.pbft.protocol.service.JarVersion;
 import io.pbft.protocol.service.Query;
+import io.pbft.protocol.service.TypedOperations;
 import io.pbft.replica.kv.KvStateMachine;
 import io.pbft.replica.legacy.NewApi;
 import io.pbft.replica.server.NewCluster;
@@ -27,6 +30,7 @@ import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.nio.file.StandardCopyOption;
 import java.time.Instant;
 import java.util.ArrayList;
 import java.util.List;
@@ -131,6 +135,48 @@ class ChangeServiceGuideTest {
             // The ID is free again only if the timer has fired.
             escrows.call(new Hold("b", 1, Instant.EPOCH));
         }
+    }
+
+    @Test
+    void overwrittenJarsStayAvailableForReplaysAndRestarts() throws Exception {
+        NewCluster.local(4)
+                .withParameters(
+                        ProtocolParameters.NEW_CLUSTER.toBuilder().ledger(1).build())
+                .in(dir);
+        start();
+        Path file = build(1, sources.get(0), CURRENT);
+        run("service", "activate", "--dir", dir, file);
+        Files.move(
+                build(2, sources.get(1).replace("onMigration(2", "onMigration(3"), CURRENT),
+                file,
+                StandardCopyOption.REPLACE_EXISTING);
+        assertThat(CommandRun.of("service", "activate", "--dir", dir, file).err())
+                .contains("would not run");
+        Files.move(build(2, sources.get(1), CURRENT), file, StandardCopyOption.REPLACE_EXISTING);
+        run("service", "activate", "--dir", dir, file);
+        run("backup", "--dir", dir, "--id", 0, jars.resolve("forces-a-checkpoint"));
+        stop();
+        Files.delete(file);
+
+        ReplicaFolder replica = ReplicaFolder.of(dir, 0);
+        assertThat(replica.keptJars().toFile().list()).hasSize(3);
+        start();
+        run(
+                "call",
+                "--dir",
+                dir,
+                "--service=escrows",
+                TypedOperations.encode(new Hold("a", 1, Instant.EPOCH)).toUtf8());
+        Eventually.holds(
+                "the ledger has a head", () -> Files.exists(replica.ledger().resolve("head")));
+        stop();
+        run(
+                "ledger",
+                "replay",
+                replica.ledger(),
+                "--genesis=" + dir.resolve("cluster.json"),
+                "--service=" + replica.keptJars(),
+                "--work-dir=" + jars);
     }
 
     @Test

@@ -37,6 +37,7 @@ import org.slf4j.LoggerFactory;
  * era-N, eras-N       the transition proofs, served to nodes that were offline
  * key.next.pem        the private key for the next era
  * service             the name and versions of the service, if it is versioned
+ * kept-jars/          a copy of each pinned jar, for audits
  * evidence/           proofs that other replicas misbehaved
  * admin.json          the process ID and loopback admin port, while the replica runs
  * divergence.txt      the differing call and keys, while the outcome of a batch has no quorum
@@ -113,6 +114,12 @@ public record ReplicaFolder(Path path) {
     /** Returns the file that records which service last ran in this directory. */
     public Path service() {
         return path.resolve("service");
+    }
+
+    @ApiStatus.Internal
+    @SuppressWarnings("exports")
+    public Path keptJars() {
+        return path.resolve("kept-jars");
     }
 
     public Path evidence() {

@@ -114,6 +114,7 @@ public final class ReplicaServer implements AutoCloseable {
         DirectoryMarkers.requireDirectory(folder);
         ServiceIdentity.of(stateMachine).checkAndStore(folder);
         stateMachine.pinnedServices().ifPresent(PinnedServices::claim);
+        stateMachine.pinnedServices().ifPresent(jars -> jars.keepJarsIn(folder.keptJars()));
         try {
             return new ReplicaServer(newest, id, folder, stateMachine, options, storage);
         } catch (RuntimeException | Error e) {

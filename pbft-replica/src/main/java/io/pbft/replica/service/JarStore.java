@@ -83,6 +83,11 @@ public final class JarStore {
         return Optional.empty();
     }
 
+    /** Copies the files that the last lookup has listed. */
+    synchronized void copyTo(JarArchive archive) {
+        files.forEach((path, file) -> file.version().ifPresent(jar -> archive.keep(jar.digest(), path)));
+    }
+
     /** @throws MissingJarError if the store lacks the jar */
     PinnedJar require(JarVersion jar) {
         return find(jar.digest()).orElseThrow(() -> new MissingJarError(jar, advice()));
@@ -94,8 +99,10 @@ public final class JarStore {
                 .map(Path::toString)
                 .collect(Collectors.joining(" or "));
         return directories.isEmpty()
-                ? ". Obtain that jar, and start again with --service naming it or its directory"
-                : ", which is not in " + directories + ". Obtain that jar and copy it there";
+                ? ". Obtain that jar from its author or a replica's kept-jars, and start again with --service"
+                        + " naming it or its directory"
+                : ", which is not in " + directories
+                        + ". Obtain that jar from its author or a replica's kept-jars, and copy it there";
     }
 
     private void scan() {

@@ -19,6 +19,7 @@ import io.pbft.replica.limits.MeteredState;
 import io.pbft.replica.limits.WorkMeter;
 import io.pbft.replica.schema.ServiceSchema;
 import io.pbft.replica.table.TableChanges;
+import java.nio.file.Path;
 import java.util.Comparator;
 import java.util.List;
 import java.util.Map;
@@ -53,6 +54,7 @@ public final class PinnedServices {
     /** The jars whose last start has failed here, with the number of calls of {@link #preload} since the first failure. */
     private final Map<JarVersion, Long> broken = new ConcurrentHashMap<>();
 
+    private volatile Optional<JarArchive> archive = Optional.empty();
     private volatile List<JarVersion> jarsInUse = List.of();
 
     private Map<String, JarRules> rulesInUse = Map.of();
@@ -68,7 +70,9 @@ public final class PinnedServices {
     @ApiStatus.Internal
     @SuppressWarnings("exports")
     public List<JarVersion> availableJars() {
-        return Stream.concat(jarsInUse.stream().filter(jar -> !jar.isRetired()), store.versions().stream())
+        List<JarVersion> stored = store.versions();
+        archive.ifPresent(store::copyTo);
+        return Stream.concat(jarsInUse.stream().filter(jar -> !jar.isRetired()), stored.stream())
                 .filter(jar -> !broken.containsKey(jar))
                 .distinct()
                 .toList();
@@ -78,7 +82,24 @@ public final class PinnedServices {
     @ApiStatus.Internal
     @SuppressWarnings("exports")
     public boolean holds(JarVersion jar) {
-        return store.find(jar.digest()).isPresent();
+        return find(jar).isPresent();
+    }
+
+    private Optional<PinnedJar> find(JarVersion jar) {
+        Optional<PinnedJar> found = store.find(jar.digest());
+        archive.ifPresent(store::copyTo);
+        return found.or(() -> archive.flatMap(kept -> kept.find(jar.digest())));
+    }
+
+    private PinnedJar require(JarVersion jar) {
+        return find(jar).orElseGet(() -> store.require(jar));
+    }
+
+    /** Internal. Until {@link #release}, copies each jar file to this directory before the replica reports or runs it. */
+    @ApiStatus.Internal
+    @SuppressWarnings("exports")
+    public void keepJarsIn(Path directory) {
+        archive = Optional.of(new JarArchive(directory));
     }
 
     /** Internal. Prevents two running replicas from sharing this object, because they may be at different versions. */
@@ -95,6 +116,7 @@ public final class PinnedServices {
     @ApiStatus.Internal
     @SuppressWarnings("exports")
     public void release() {
+        archive = Optional.empty();
         claimed.set(false);
     }
 
@@ -167,7 +189,7 @@ public final class PinnedServices {
         if (version.isRetired()) {
             return new RetiredMachine(version.service());
         }
-        PinnedJar jar = store.require(version);
+        PinnedJar jar = require(version);
         lastLoaded.put(version.service(), jar);
         try {
             ServiceProvider provider = newProvider(jar, rules);
@@ -247,7 +269,7 @@ public final class PinnedServices {
             throw new IllegalStateException(
                     "a cluster has at most " + JarVersion.SERVICES_MAX + " services with pinned jars");
         }
-        PinnedJar jar = next.isRetired() ? null : store.require(next);
+        PinnedJar jar = next.isRetired() ? null : require(next);
         if (before.isEmpty()) {
             own.delete(VersionedService.ACTIVE_VERSION_KEY);
         }
@@ -293,7 +315,7 @@ public final class PinnedServices {
                     : Optional.of(new ServiceSchema(0, Map.of(), Optional.empty()));
         }
         PinnedJar loaded = lastLoaded.get(old.service());
-        PinnedJar jar = loaded != null && loaded.version().equals(old) ? loaded : store.require(old);
+        PinnedJar jar = loaded != null && loaded.version().equals(old) ? loaded : require(old);
         ServiceProvider provider;
         try {
             provider = newProvider(jar, oldRules);
