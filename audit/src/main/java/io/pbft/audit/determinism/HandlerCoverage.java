@@ -15,6 +15,7 @@ final class HandlerCoverage {
 
     private static final String TAG_START = "{\"type\":\"";
 
+    private final String label;
     private final String name;
     private final boolean isTimer;
     private final String tag;
@@ -25,7 +26,8 @@ final class HandlerCoverage {
 
     private HandlerCoverage(Class<?> type, boolean isTimer, int version) {
         String kind = isTimer ? "timer" : Command.class.isAssignableFrom(type) ? "command" : "query";
-        this.name = "the handler of the " + kind + " " + type.getSimpleName() + " in version " + version;
+        this.label = kind + " " + type.getSimpleName();
+        this.name = "the handler of the " + label + " in version " + version;
         this.isTimer = isTimer;
         this.tag = TAG_START + type.getSimpleName() + '"';
     }
@@ -52,6 +54,10 @@ final class HandlerCoverage {
             example = crashes == 0 ? text + result.key().toUtf8() : example;
             crashes += text.matches(CRASH) || LimitExceededException.isText(result.value()) ? 1 : 0;
         }
+    }
+
+    HandlerCount total() {
+        return new HandlerCount(label, calls, crashes);
     }
 
     /** Rejections are no fault, because the samples may not suit the data. */

@@ -29,7 +29,11 @@ import java.util.zip.InflaterInputStream;
  * @param handlerWarnings describes each other handler that crashed or never succeeded
  */
 public record JvmComparison(
-        Optional<String> difference, List<String> warnings, List<String> handlerFaults, List<String> handlerWarnings) {
+        Optional<String> difference,
+        List<String> warnings,
+        List<String> handlerFaults,
+        List<String> handlerWarnings,
+        List<HandlerCount> handlers) {
     /** The time after which a step counts as an endless loop, unless an activation is known to be slow. */
     public static final Duration STEP_TIMEOUT = Duration.ofMinutes(1);
 
@@ -78,13 +82,18 @@ public record JvmComparison(
         }
         List<String> handlerFaults = new ArrayList<>();
         List<String> handlerWarnings = new ArrayList<>();
+        List<HandlerCount> counts = new ArrayList<>();
         if (ranAllSteps) {
             workload.steps.stream()
                     .flatMap(step -> step.handlers().stream())
                     .distinct()
-                    .forEach(handler -> handler.report(handlerFaults, handlerWarnings));
+                    .forEach(handler -> {
+                        handler.report(handlerFaults, handlerWarnings);
+                        counts.add(handler.total());
+                    });
         }
-        return new JvmComparison(difference, warnings.stream().distinct().toList(), handlerFaults, handlerWarnings);
+        return new JvmComparison(
+                difference, warnings.stream().distinct().toList(), handlerFaults, handlerWarnings, counts);
     }
 
     private static Path observations(Jvm jvm, Path directory) {

@@ -1,6 +1,7 @@
 package io.pbft.audit.trial;
 
 import com.fasterxml.jackson.databind.node.ObjectNode;
+import io.pbft.audit.determinism.HandlerCount;
 import io.pbft.audit.determinism.JvmComparison;
 import io.pbft.audit.determinism.StateCopy;
 import io.pbft.audit.determinism.Workload;
@@ -115,6 +116,9 @@ public final class ServiceTrial {
                         && compareJvms(first);
                 reportQueries(
                         jar.pinned().isPresent() ? finishUpgrade(first, compared, pauseMillisMax) : first.answers());
+                if (jar.pinned().isPresent()) {
+                    fireWaitingTimers();
+                }
             }
         } catch (MissingJarError | StorageFailure notTheJar) {
             throw notTheJar;
@@ -290,9 +294,34 @@ public final class ServiceTrial {
         String agreement = comparison.warnings().isEmpty() ? "same changes and results" : "not fully compared";
         report.line("  other JVMs", comparison.difference().isPresent() ? "differ" : agreement);
         comparison.difference().ifPresent(difference -> fault("NONDETERMINISTIC", difference));
+        comparison.handlers().forEach(this::reportHandler);
         comparison.handlerFaults().forEach(message -> fault("HANDLER", message));
         comparison.handlerWarnings().forEach(warning -> report.warn(build.name() + ": " + warning));
         return comparison.difference().isEmpty() && comparison.warnings().isEmpty();
+    }
+
+    private void reportHandler(HandlerCount count) {
+        json.withArray("handlers")
+                .addObject()
+                .put("name", count.handler())
+                .put("calls", count.calls())
+                .put("crashes", count.crashes());
+        report.line("  handler", count.handler() + ": " + count.crashes() + " of " + count.calls() + " calls crashed");
+    }
+
+    private void fireWaitingTimers() throws IOException {
+        WaitingTimers timers = new WaitingTimers();
+        try (StateCopy copy = new StateCopy(directory)) {
+            ActivationTrial trial = new ActivationTrial(cluster, copy.store(), jar.newMachine(cluster));
+            trial.activate(jar.pinned().orElseThrow().version(), jar.limits());
+            timers.fire(build.name(), trial, copy.store().state(), copy::afterBatch);
+        }
+        timers.counts.values().forEach(this::reportHandler);
+        timers.crashes
+                .values()
+                .forEach(
+                        crash -> fault("HANDLER", crash + ". Correct the handler, or cancel the timer in a migration"));
+        timers.rejections.values().forEach(rejection -> report.warn(build.name() + ": " + rejection));
     }
 
     /** Activates a pinned jar once more, and returns the answers to the queries after its background work. */

@@ -124,6 +124,38 @@ class HandlerChecksTest {
                 .containsExactly("HANDLER");
     }
 
+    @Test
+    void trialFailsForOneWaitingTimerThatCrashes() throws IOException {
+        Path dir = temp.resolve("cluster");
+        Path first = jar(ExpiringService.class, 1);
+        ClusterConfig config = NewCluster.local(4).in(dir);
+        List<ReplicaServer> replicas = new ArrayList<>();
+        try {
+            for (int id = 0; id < 4; id++) {
+                replicas.add(ReplicaServer.fromDirectory(
+                        dir, id, BuiltInServices.of(config).withJars(JarStore.of(first))));
+            }
+            run(0, "service", "activate", "--dir", dir, first, "--json");
+            String hold =
+                    TypedOperations.encode(new ExpiringService.Hold(500, 0)).toUtf8();
+            run(0, "call", "--dir", dir, "--service=app", hold, "--json");
+            run(0, "backup", "--dir", dir, temp.resolve("backup"), "--json");
+        } finally {
+            replicas.forEach(ReplicaServer::close);
+        }
+
+        JsonNode report = attempt(1, ExpiringService.class, "backup");
+        assertThat(report.path("faults"))
+                .singleElement()
+                .asString()
+                .contains("HANDLER", "name t0", "ArithmeticException");
+        assertThat(report.path("warnings").toString()).contains("name t2 fails with [HALF]");
+        assertThat(report.at("/services/0/handlers").toString())
+                .contains(
+                        "command Hold\",\"calls\":200,\"crashes\":0",
+                        "waiting timer Expire\",\"calls\":500,\"crashes\":1");
+    }
+
     private JsonNode attempt(int exit, Class<?> provider, String backup) throws IOException {
         return run(
                 exit,
@@ -131,7 +163,7 @@ class HandlerChecksTest {
                 "try",
                 jar(provider, 2),
                 "--backup=" + temp.resolve(backup),
-                "--service=" + jar(FillingService.class, 1),
+                "--service=" + temp,
                 "--work-dir=" + temp,
                 "--max-pause=" + Integer.MAX_VALUE,
                 "--json");

@@ -45,7 +45,9 @@ import java.util.Objects;
 import java.util.Optional;
 import java.util.Set;
 import java.util.TreeMap;
+import java.util.function.BooleanSupplier;
 import java.util.function.Consumer;
+import java.util.function.IntPredicate;
 import java.util.function.Supplier;
 import java.util.stream.Collectors;
 import java.util.stream.IntStream;
@@ -237,10 +239,19 @@ public final class ActivationTrial {
      * repeating timer cannot hide a deadline of the service that is up to a year away.
      */
     public void passDeadlines(String service, Runnable afterBatch) {
+        passDeadlines(service, TIMER_ROUNDS, batch -> batch < BATCHES_PER_ROUND, afterBatch);
+    }
+
+    /** Fires the service's timers of the next 68 years in their order, while the condition holds. */
+    public void passDeadlinesWhile(String service, BooleanSupplier condition, Runnable afterBatch) {
+        passDeadlines(service, Integer.SIZE, batch -> condition.getAsBoolean(), afterBatch);
+    }
+
+    private void passDeadlines(String service, int rounds, IntPredicate allowsBatch, Runnable afterBatch) {
         long start = timeMillis;
-        for (int round = 0; round < TIMER_ROUNDS && nextDeadline(service) - start < HORIZON.toMillis(); round++) {
+        for (int round = 0; round < rounds && nextDeadline(service) - start < HORIZON.toMillis(); round++) {
             timeMillis = Math.max(timeMillis, Math.max(nextDeadline(service), start + (1_000L << round)));
-            for (int batch = 0; batch < BATCHES_PER_ROUND && nextDeadline(service) <= timeMillis; batch++) {
+            for (int batch = 0; allowsBatch.test(batch) && nextDeadline(service) <= timeMillis; batch++) {
                 execute(nextBatch(List.of()));
                 afterBatch.run();
             }
