@@ -55,7 +55,7 @@ import picocli.CommandLine.Spec;
             "Each line has one object. Binary data is encoded in Base64.",
             "A live export may or may not include concurrent writes. Use --backup for a consistent snapshot.",
             "--table writes a consistent snapshot with one row per line, in no particular order. It reads --backup, or"
-                    + " else a running replica in D."
+                    + " else a running replica in D. It prints the snapshot's position for 'pbft watch --after'."
         },
         footer = {
             "Examples:",
@@ -121,9 +121,10 @@ public final class ExportCommand implements Callable<Integer> {
             if (changes || !prefix.isEmpty()) {
                 throw CliException.usage("--table accepts neither --changes nor a PREFIX");
             }
-            table.write(
+            out.println(table.write(
                     backup.isPresent() ? this::readBackup : this::readReplica,
-                    spec.commandLine().getErr());
+                    spec.commandLine().getErr()));
+            requireNoWriteError(out);
             return Exit.OK;
         }
         Bytes beginning = ArgumentBytes.toBytes(prefix);
@@ -143,7 +144,7 @@ public final class ExportCommand implements Callable<Integer> {
         return Exit.OK;
     }
 
-    private void readReplica(Consumer<StateEntry> sink) {
+    private long readReplica(Consumer<StateEntry> sink) {
         ClusterDirectory directory = identity.clusterDirectory();
         BackupSource source = BackupSource.open(
                 directory,
@@ -156,10 +157,12 @@ public final class ExportCommand implements Callable<Integer> {
                         + " is stopped or may lack acknowledged writes. Run 'pbft doctor', or use --backup");
             }
             state.entries().forEachRemaining(sink);
+            return source.header().checkpoint().seq();
         }
     }
 
-    private void readBackup(Consumer<StateEntry> sink) {
+    /** Returns the sequence number of the state, or 0 for {@code --changes}. */
+    private long readBackup(Consumer<StateEntry> sink) {
         InputFile file = new InputFile(backup.orElseThrow());
         PrintWriter out = spec.commandLine().getOut();
         ClusterDirectory directory = identity.clusterDirectory();
@@ -173,16 +176,17 @@ public final class ExportCommand implements Callable<Integer> {
             Path work = Path.of(Files.isWritable(Path.of(".")) ? "." : System.getProperty("java.io.tmpdir"));
             if (changes) {
                 printChanges(new DataInputStream(in), known, work, out, err);
-                return;
+                return 0;
             }
-            List<String> warnings = new BackupCheck.Reader(Optional.of(known), journal, work, err)
-                    .read(in, "exported", sink::accept)
-                    .warnings();
+            BackupCheck.VerifiedBackup verified =
+                    new BackupCheck.Reader(Optional.of(known), journal, work, err).read(in, "exported", sink::accept);
+            List<String> warnings = verified.warnings();
             if (table != null || risks.isStrict()) {
                 risks.confirm(warnings);
             } else {
                 warnings.forEach(warning -> err.println("pbft: warning: " + warning));
             }
+            return verified.journal().lastSeq();
         } catch (BackupFile.InvalidBackupException e) {
             out.flush();
             throw CliException.failed(

@@ -3,6 +3,7 @@ package io.pbft.cli.backup;
 import io.pbft.audit.history.DecodedOperation;
 import io.pbft.checkpoint.tree.StateEntry;
 import io.pbft.cli.support.NewFile;
+import io.pbft.protocol.Place;
 import io.pbft.protocol.service.Service;
 import io.pbft.support.CliException;
 import io.pbft.support.text.Phrases;
@@ -16,6 +17,7 @@ import java.util.Set;
 import java.util.TreeMap;
 import java.util.TreeSet;
 import java.util.function.Consumer;
+import java.util.function.ToLongFunction;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import java.util.stream.Stream;
@@ -41,14 +43,18 @@ final class TableExport {
 
     private final Set<String> tables = new TreeSet<>();
     private final Map<Integer, Long> rowsByVersion = new TreeMap<>();
+    private Place position = Place.START;
 
     /**
      * Copies the stored JSON of each row, so no number is rounded. The entries arrive in the order of their hashes, so
      * only the last one settles whether the table exists and the state is valid.
+     *
+     * @param state supplies the entries, and returns their sequence number
+     * @return the position after the last event that the rows reflect
      */
-    void write(Consumer<Consumer<StateEntry>> state, PrintWriter err) {
+    Place write(ToLongFunction<Consumer<StateEntry>> state, PrintWriter err) {
         NewFile.write(file, out -> {
-            state.accept(entry -> visit(entry, out));
+            position = Place.endOf(state.applyAsLong(entry -> visit(entry, out)));
             if (!tables.contains(options(service, table))) {
                 throw CliException.usage("there is no table for " + options(service, table)
                         + ", or it has never had a row. Existing tables: "
@@ -61,7 +67,9 @@ final class TableExport {
             }
         });
         long rowCount = rowsByVersion.values().stream().findFirst().orElse(0L);
-        err.println("Wrote " + Phrases.pluralize(rowCount, "row") + " to " + file + ".");
+        err.println("Wrote " + Phrases.pluralize(rowCount, "row") + " to " + file
+                + ". To follow later changes, pass --after " + position + " to 'pbft watch'.");
+        return position;
     }
 
     private void visit(StateEntry entry, OutputStream out) {

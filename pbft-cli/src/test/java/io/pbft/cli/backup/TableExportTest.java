@@ -86,8 +86,11 @@ class TableExportTest {
         Path file = temp.resolve("rows");
         CommandLine.populateCommand(new TableExport(), "--table=prices", "--out=" + file)
                 .write(
-                        sink -> state.scan(Bytes.EMPTY, Bytes.EMPTY, 2 * ROWS)
-                                .forEach(entry -> sink.accept(new StateEntry(false, entry.key(), entry.value()))),
+                        sink -> {
+                            state.scan(Bytes.EMPTY, Bytes.EMPTY, 2 * ROWS)
+                                    .forEach(entry -> sink.accept(new StateEntry(false, entry.key(), entry.value())));
+                            return 1;
+                        },
                         new PrintWriter(new StringWriter()));
         return Files.readAllLines(file);
     }
