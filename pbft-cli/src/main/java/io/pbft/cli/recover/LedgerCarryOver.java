@@ -36,7 +36,7 @@ final class LedgerCarryOver {
             return;
         }
         moveFiles(from.ledger(), to.ledger(), VoterLedger::nameAfterRecovery, owner);
-        // A planted jar never runs, because the replica checks the content against an activated digest.
+        // A forged jar never runs, because the replica checks the content against an activated digest.
         moveFiles(
                 from.keptJars(),
                 to.keptJars(),
