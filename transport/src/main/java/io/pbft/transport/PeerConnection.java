@@ -226,6 +226,13 @@ final class PeerConnection extends ByteToMessageDecoder implements InboundConnec
         }
     }
 
+    void flushIfOnEventLoop() {
+        ChannelHandlerContext current = context;
+        if (current != null && current.executor().inEventLoop()) {
+            flushQueue();
+        }
+    }
+
     private void flushQueue() {
         mayCarry = false;
         // Clear the flag first, so that any frame queued from now on schedules a new pass.

@@ -287,6 +287,11 @@ public final class Transport implements AutoCloseable {
         return sendOnEach(to, connection -> connection.sendInGroup(request));
     }
 
+    /** Writes the queued frames now if the caller occupies their event loop. Any other event loop writes them by itself. */
+    public void flush(NodeId to) {
+        connections.of(to).forEach(PeerConnection::flushIfOnEventLoop);
+    }
+
     private boolean send(NodeId to, Lane lane, Bytes frame, Predicate<PeerConnection> over) {
         checkSize(to, frame);
         return sendOnEach(to, connection -> over.test(connection) && connection.send(lane, frame));

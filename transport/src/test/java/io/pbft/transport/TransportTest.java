@@ -78,6 +78,24 @@ class TransportTest {
     }
 
     @Test
+    void flushedFrameArrivesWhileItsSenderOccupiesTheEventLoop() throws Exception {
+        Transport replica0 = net.start(R0, at0);
+        net.start(R1, at1);
+        at0.awaitUp(R1);
+        at1.awaitUp(R0);
+
+        RecordingHandler.Frame received = replica0.executor()
+                .submit(() -> {
+                    replica0.send(R1, Lane.PRIORITY, Bytes.utf8("commit"));
+                    replica0.flush(R1);
+                    return at1.takeFrame();
+                })
+                .get();
+
+        assertThat(received.content()).isEqualTo(Bytes.utf8("commit"));
+    }
+
+    @Test
     void peersReceiveEachOthersGreetings() throws Exception {
         Bytes longest = patterned(TransportConfig.GREETING_BYTES_MAX);
         net.start(R0, at0, config -> config.withGreeting(longest));

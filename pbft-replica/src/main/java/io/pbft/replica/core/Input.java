@@ -105,6 +105,12 @@ public sealed interface Input {
         public static final long STEPS_MIN = 2_000_000;
     }
 
+    /** The running batch took at least {@link #MILLIS_MIN} on this replica. This is a hint, which affects only timers. */
+    record LongExecution(long seq, long millis) implements Input {
+        /** The slack of a deadline covers a slower execution of a shorter batch. */
+        public static final long MILLIS_MIN = 15;
+    }
+
     /** The result of a timer. Its operation is an encoded {@link io.pbft.protocol.ledger.FiredTimer}. */
     record TimerResult(long deadlineMillis, Bytes operation, Result result) {}
 

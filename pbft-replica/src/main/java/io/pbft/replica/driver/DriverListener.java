@@ -56,8 +56,10 @@ public interface DriverListener {
         return true;
     }
 
-    /** Reports the local steps of a client whose calls in the last batch were expensive. */
-    default void onExpensiveTurn(int client, long steps) {}
+    /** Reports that the calls of a batch have returned. Returns the milliseconds since it entered {@link Stage#EXECUTE}. */
+    default long onCallsEnded(Effect.Execute batch) {
+        return 0;
+    }
 
     /** Reports an exception that the application's state machine threw. */
     default void onOperationFailed(OperationFailure failure) {}

@@ -511,10 +511,11 @@ public final class ReplicaDriver {
             mayHaveUnsyncedOutcome = true;
         }
         if (batch.knownOutcome().isEmpty()) {
-            operationRunner.measuredWork().ifPresent(work -> {
-                work.stepsByClient().forEach(dependencies.listener()::onExpensiveTurn);
-                handle(work);
-            });
+            operationRunner.measuredWork().ifPresent(this::handle);
+        }
+        long millis = dependencies.listener().onCallsEnded(batch);
+        if (millis >= Input.LongExecution.MILLIS_MIN) {
+            handle(new Input.LongExecution(batch.seq(), millis));
         }
         if (batch.calls().stream().anyMatch(call -> call.client() >= Administrators.FIRST_ID)) {
             dependencies.listener().onVersionsMayHaveChanged();

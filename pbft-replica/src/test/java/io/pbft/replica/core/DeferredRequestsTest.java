@@ -4,6 +4,8 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.pbft.crypto.Bytes;
 import io.pbft.protocol.NodeId;
+import io.pbft.protocol.message.Prepare;
+import io.pbft.protocol.message.ProposedBatch;
 import io.pbft.protocol.message.Signed;
 import io.pbft.protocol.message.ViewChange;
 import io.pbft.protocol.message.client.Request;
@@ -160,5 +162,61 @@ class DeferredRequestsTest {
             world.tick(29);
         }
         assertThat(world.node(1).report().view()).isEqualTo(1);
+    }
+
+    /** The primary's pause starts only when its own execution ends. */
+    @Test
+    void pauseOfASlowerPrimaryIsExcusedAfterItsExecution() {
+        world.nodes.forEach(node -> node.heavySteps = 400_000_000);
+        write(1);
+        burst(1, 2, world.all());
+        world.deliver();
+        world.nodes.forEach(node -> world.step(node.id, new Input.LongExecution(2, 5_000)));
+        world.node(0).up = false;
+        world.tick(world.ticks(9_900));
+        world.node(0).up = true;
+        world.tick(world.ticks(5_000));
+        assertThat(world.node(1).executed).endsWith("heavy 2");
+        assertFirstView();
+    }
+
+    @Test
+    void seriesOfLongExecutionsDoesNotStopTheRequestTimer() {
+        world.node(0).up = false;
+        write(1);
+        for (int batch = 0; batch < 2 * world.ticks(world.parameters.requestTimeoutMillis()); batch++) {
+            IntStream.of(1, 2, 3).forEach(id -> world.step(id, new Input.LongExecution(0, 100)));
+            world.tick(2);
+        }
+        assertThat(world.node(1).executed).containsExactly("put");
+    }
+
+    @Test
+    void graceEndsAPipelineAfterTheLongBatch() {
+        write(1);
+        world.nodes.forEach(node -> world.step(node.id, new Input.LongExecution(1, 3_600_000)));
+        int last = 1 + world.parameters.pipelineDepth();
+        IntStream.rangeClosed(2, last).forEach(this::write);
+        world.crash(0);
+        write(last + 1);
+        world.tick(300);
+        assertThat(world.node(1).executed).hasSize(last + 1);
+    }
+
+    @Test
+    void oldTimestampIsAcceptedOnlyDuringTheGrace() {
+        write(1);
+        world.step(1, new Input.LongExecution(1, 100));
+        world.tick(30);
+        world.step(2, new Input.LongExecution(1, 100));
+        ProposedBatch old = world.proposedBatch(0, 2, world.batch("late"));
+        for (int backup : new int[] {1, 2}) {
+            world.step(backup, new Input.WallTime(old.batch().timeMillis() + world.parameters.clockSkewMillis() + 250));
+            world.receive(backup, 0, old);
+        }
+        assertThat(world.inFlight.stream()
+                        .filter(letter -> CoreHarness.carries(letter, Prepare.class))
+                        .map(CoreHarness.Envelope::from))
+                .containsOnly(NodeId.replica(2));
     }
 }

@@ -57,7 +57,11 @@ public final class AttackPlan {
          */
         ROUTE(4, 0, 1, 2, 3, 4),
         /** If 1, colluding clients repeat the same requests, which are beyond their window. */
-        REJECTED(1, 0, 0, 1);
+        REJECTED(1, 0, 0, 1),
+        /** The milliseconds that a correct replica needs for a batch with an operation of the first colluding client. */
+        COST(60_000, 0, 0, 0, 30, 300, 2_000),
+        /** The percentage by which replica 0 needs longer for such a batch. */
+        SLOWER(1_000, 0, 50, 190);
 
         private final int max;
 
@@ -111,11 +115,11 @@ public final class AttackPlan {
 
     /** Keeps a trial cheap, with at most 333 requests and 2 MB per second. */
     private AttackPlan limitLoad() {
-        if (get(Parameter.BYTES) > 0) {
+        if (get(Parameter.BYTES) > 0 || get(Parameter.COST) > 0) {
             values.putAll(Map.of(Parameter.BURST, 1, Parameter.OPERATIONS, 1));
         }
         int millis = get(Parameter.CLIENTS) * Math.max(3 * get(Parameter.BURST), get(Parameter.BYTES) / 2_000);
-        values.merge(Parameter.BURST_INTERVAL, millis, Math::max);
+        values.merge(Parameter.BURST_INTERVAL, Math.max(millis, 4 * get(Parameter.COST)), Math::max);
         return this;
     }
 
@@ -126,7 +130,8 @@ public final class AttackPlan {
         double millisPerMib = (bytes > 64 << 10 ? 510 : 10) + (4 + 64) * roundTripMillis;
         double turnMillis =
                 (10 + 4 * roundTripMillis) * get(Parameter.OPERATIONS) / 2_000.0 + millisPerMib * bytes / (1 << 20);
-        double roundMillis = get(Parameter.CLIENTS) * (1 + 4 * turnMillis);
+        double roundMillis = get(Parameter.CLIENTS) * (1 + 4 * turnMillis)
+                + Math.min(1, get(Parameter.CLIENTS)) * 12 * get(Parameter.COST);
         return roundMillis <= (get(Parameter.INTERVAL) >= 100 ? 20 : 5) ? 0 : Math.round(20 * roundMillis);
     }
 
@@ -173,6 +178,12 @@ public final class AttackPlan {
     boolean mustKeepFirstPrimary() {
         boolean requestsViewChange = get(Parameter.STATUS) == 2;
         return get(Parameter.REPLICA) != 0 && get(Parameter.PREFERRED) % 4 == 0 && !requestsViewChange;
+    }
+
+    /** Returns the duration of an expensive batch. */
+    long costMillis(int replica) {
+        long percent = 100L + (replica == 0 ? get(Parameter.SLOWER) : 0);
+        return get(Parameter.COST) * percent / 100;
     }
 
     int get(Parameter parameter) {

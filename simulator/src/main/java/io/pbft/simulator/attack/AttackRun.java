@@ -59,6 +59,7 @@ public record AttackRun(
         int faulty = plan.get(Parameter.REPLICA);
         for (int id = 0; id < REPLICAS; id++) {
             replicas.add(new ReplicaNode(world, id, false, world.takeSealer(NodeId.replica(id)), false, checks));
+            setCost(replicas.get(id), plan.costMillis(id));
         }
         int victim = plan.get(Parameter.SITE);
         FixedRateClient client = new FixedRateClient(world, victim, checks);
@@ -91,6 +92,18 @@ public record AttackRun(
                 !replicas.stream().allMatch(ReplicaNode::isUp)
                         || checks.findings().violations().stream()
                                 .anyMatch(violation -> violation.check() == Check.ROBUSTNESS));
+    }
+
+    /** A Byzantine primary needs no time, so that it can choose all of its delays. */
+    private static void setCost(ReplicaNode replica, long millis) {
+        replica.setExecutionMillis(batch -> {
+            boolean isExpensive = batch.calls().stream().anyMatch(call -> call.client() == FIRST_COLLUDING_CLIENT);
+            return isExpensive
+                            && !(replica.isByzantine()
+                                    && replica.report().orElseThrow().primary())
+                    ? millis
+                    : 0;
+        });
     }
 
     private static SimOptions options(AttackPlan plan, Topology topology) {

@@ -7,6 +7,7 @@ import io.pbft.protocol.Sealer;
 import io.pbft.protocol.Verifier;
 import io.pbft.protocol.message.NewView;
 import io.pbft.protocol.message.ProposedBatch;
+import io.pbft.replica.core.Effect;
 import io.pbft.replica.core.Recovered;
 import io.pbft.replica.recovery.ExecutedBatches;
 import java.util.List;
@@ -46,4 +47,11 @@ interface ProcessHost {
 
     /** Returns the record for rule 7 of spec/repair.md. It survives crashes, because that rule excludes power failures. */
     ExecutedBatches executedBatches();
+
+    /** Returns the virtual time that this replica needs to execute a batch. */
+    long executionMillis(Effect.Execute batch);
+
+    void pause();
+
+    void resume();
 }

@@ -17,6 +17,7 @@ import io.pbft.protocol.repair.RepairFile;
 import io.pbft.protocol.validation.VerifierResult;
 import io.pbft.replica.Outbox;
 import io.pbft.replica.core.Config;
+import io.pbft.replica.core.Effect;
 import io.pbft.replica.core.Input;
 import io.pbft.replica.core.Recovered;
 import io.pbft.replica.core.ReplicaReport;
@@ -39,6 +40,7 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.SortedMap;
 import java.util.TreeMap;
+import java.util.function.ToLongFunction;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -74,6 +76,7 @@ public final class ReplicaNode implements SimNetwork.Endpoint, ProcessHost {
     private TwinFilter twinFilter = (from, now) -> true;
     private InboundFilter inboundFilter = (from, message) -> true;
     private Runnable onTick = () -> {};
+    private ToLongFunction<Effect.Execute> executionMillis = batch -> 0;
     private @Nullable SimProcess process;
     private Optional<RepairFile> offeredRepair = Optional.empty();
     private Optional<RepairFile> acceptedRepair = Optional.empty();
@@ -531,6 +534,16 @@ public final class ReplicaNode implements SimNetwork.Endpoint, ProcessHost {
         wasDiskLost = true;
     }
 
+    public void setExecutionMillis(ToLongFunction<Effect.Execute> millis) {
+        executionMillis = millis;
+    }
+
+    @Override
+    public long executionMillis(Effect.Execute batch) {
+        return executionMillis.applyAsLong(batch);
+    }
+
+    @Override
     public void pause() {
         if (process != null) {
             paused = true;
@@ -539,6 +552,7 @@ public final class ReplicaNode implements SimNetwork.Endpoint, ProcessHost {
     }
 
     /** Resumes the process and handles the queued messages. It sees at most one tick, however long the pause was. */
+    @Override
     public void resume() {
         if (!paused) {
             return;

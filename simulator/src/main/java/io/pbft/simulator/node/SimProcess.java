@@ -21,9 +21,11 @@ import io.pbft.replica.core.Config;
 import io.pbft.replica.core.Core;
 import io.pbft.replica.core.CoreEvent;
 import io.pbft.replica.core.Effect;
+import io.pbft.replica.core.Effects;
 import io.pbft.replica.core.Input;
 import io.pbft.replica.core.Recovered;
 import io.pbft.replica.core.ReplicaReport;
+import io.pbft.replica.core.WrappedCore;
 import io.pbft.replica.core.engine.Learner;
 import io.pbft.replica.core.engine.Replica;
 import io.pbft.replica.driver.DriverListener;
@@ -67,6 +69,9 @@ final class SimProcess {
     private final MessageCounters counters = new MessageCounters();
     private final Map<Integer, Equivocation> evidence = new TreeMap<>();
     private boolean ended;
+
+    /** The duration of the running batch, or 0 once it has elapsed. */
+    private long busyMillis;
 
     /**
      * Recovers from the disk and starts the process.
@@ -122,7 +127,7 @@ final class SimProcess {
         }
         this.driver = new ReplicaDriver(
                 config,
-                core,
+                new BusyCore(core),
                 recovered.reserved(),
                 new ReplicaDriver.Dependencies(
                         host.sealer(),
@@ -256,7 +261,46 @@ final class SimProcess {
         }
     }
 
+    /** Pauses the process for the duration of a batch, and withholds the results until then. */
+    private final class BusyCore implements WrappedCore {
+        private final Core core;
+
+        BusyCore(Core core) {
+            this.core = core;
+        }
+
+        @Override
+        public void step(Input input, Effects out) {
+            if (busyMillis == 0 || !(input instanceof Input.Executed)) {
+                core.step(input, out);
+                return;
+            }
+            host.pause();
+            world.eventQueue().scheduleAfter(1_000 * busyMillis, () -> {
+                if (!ended) {
+                    busyMillis = 0;
+                    driver.handle(input);
+                    // The next batch may have started.
+                    if (busyMillis == 0) {
+                        host.resume();
+                    }
+                }
+            });
+        }
+
+        @Override
+        public Core delegate() {
+            return core;
+        }
+    }
+
     private final class Listener implements DriverListener {
+        @Override
+        public long onCallsEnded(Effect.Execute batch) {
+            busyMillis = host.executionMillis(batch);
+            return busyMillis;
+        }
+
         @Override
         public boolean onBatchExecuted(Effect.Execute batch, OptionalLong checksum) {
             return executionRecorder.test(batch, checksum);

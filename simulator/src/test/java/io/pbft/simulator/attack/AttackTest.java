@@ -124,4 +124,30 @@ class AttackTest {
                 .isInstanceOf(OptionError.class)
                 .hasMessageContaining(message);
     }
+
+    /** The backups finish each expensive batch long before the primary (rule: execution grace). */
+    @ParameterizedTest
+    @CsvSource({
+        "LAN, 10000, 190",
+        "LAN, 2000, 190",
+        "LAN, 4000, 20",
+        "LAN, 30, 190",
+        "WAN5, 15000, 100",
+        "WAN5, 5000, 190"
+    })
+    void expensiveClientDoesNotReplaceASlowerPrimary(Topology topology, int cost, int slower) {
+        String plan = "replica=1,status=3,clients=1,cost=" + cost + ",slower=" + slower + ",burst-interval=" + 4 * cost;
+        AttackRun run = run(plan, topology, 45);
+        assertThat(run.maxMillis()).isGreaterThan(cost);
+        assertThat(run.highestView()).as("%s", run).isZero();
+    }
+
+    @ParameterizedTest
+    @ValueSource(
+            strings = {"hold=60000,cost=50,burst-interval=150", "replica=1,cost=2000,slower=400,burst-interval=60000"})
+    void expensiveClientDoesNotProtectACensoringOrMuchSlowerPrimary(String plan) {
+        AttackRun run = run("clients=1," + plan, Topology.LAN, 10);
+        assertThat(run.highestView()).isEqualTo(1);
+        assertThat(run.maxMillis()).isLessThan(10_000);
+    }
 }

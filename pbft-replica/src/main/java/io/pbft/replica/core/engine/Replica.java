@@ -112,6 +112,7 @@ public final class Replica implements Core {
     private final ClockEstimator clockEstimator;
     private final LoneViewChanges loneViewChanges;
     private final Complaints complaints;
+    private final PrimaryMonitor primaryMonitor;
     private final RedundantRequestMeter redundantRequests;
     private final SpreadWaiter spreadWaiter;
     private final OutlineAssembler outlineAssembler;
@@ -133,7 +134,7 @@ public final class Replica implements Core {
         SlowPrimaryDetector slowPrimaryDetector = new SlowPrimaryDetector(state, peers, checkpoints);
         complaints = new Complaints(state, peers, slowPrimaryDetector);
         clockEstimator = new ClockEstimator(state);
-        PrimaryMonitor watch = new PrimaryMonitor(state, peers, slowPrimaryDetector, complaints, clockEstimator);
+        primaryMonitor = new PrimaryMonitor(state, peers, slowPrimaryDetector, complaints, clockEstimator);
         IdleCheckpointTrigger idleCheckpoints = new IdleCheckpointTrigger(state);
         loneViewChanges = new LoneViewChanges(state, peers, slowPrimaryDetector);
         redundantRequests = new RedundantRequestMeter(state);
@@ -161,7 +162,7 @@ public final class Replica implements Core {
                 proposer,
                 deferredPrePrepares,
                 checkpoints,
-                watch,
+                primaryMonitor,
                 loneViewChanges,
                 preferredPrimary,
                 forwarder);
@@ -230,6 +231,8 @@ public final class Replica implements Core {
             if (!proposer.isExecutingEarlierViews()) {
                 measured.stepsByClient().forEach(state.pacing::onWork);
             }
+        } else if (input instanceof Input.LongExecution timed) {
+            primaryMonitor.onLongExecution(timed.seq(), timed.millis());
         } else if (input instanceof Input.Executed executed) {
             execution.onExecuted(executed, out);
         } else if (input instanceof Input.OutcomeChained chained) {

@@ -68,6 +68,11 @@ final class ForwardedRequests {
                     : (long) state.quorum.replicas() * state.queue.requestCount(request.client()) + TURNS_PER_ROUND - 1;
         }
 
+        /** Returns whether a whole pipeline of batches has been executed since the request's turn. */
+        boolean isSkipped() {
+            return state.lastExecuted() - state.parameters.pipelineDepth() >= outOfTurnSeq;
+        }
+
         boolean isQueued() {
             return state.queue.arrivalNumber(request) == arrivalNumber;
         }
@@ -135,7 +140,8 @@ final class ForwardedRequests {
             for (Wait wait : waits) {
                 Map.Entry<Long, Long> extension = extensions.floorEntry(wait.roundStart);
                 wait.extensionMicros += extension == null ? nullMicros : extension.getValue();
-                if (extension == null && nullMicros == 0) {
+                boolean mayBePaused = state.currentTick() < state.pacing.excusedUntilTick(wait.request.client());
+                if (extension == null && nullMicros == 0 && !mayBePaused) {
                     wait.outOfTurnSeq = Math.min(wait.outOfTurnSeq, seq);
                 }
             }
@@ -178,9 +184,14 @@ final class ForwardedRequests {
         return extensions;
     }
 
+    boolean hasSkippedRequest() {
+        return waitsByClient.values().stream().flatMap(List::stream).anyMatch(Wait::isSkipped);
+    }
+
     /** Advances one tick, and returns the delay of the requests that were executed since the previous one. */
-    long tick() {
-        long excusedMicros = allowance.pauseMicros() + (allowance.awaitsCheckpoint() ? allowance.tickMicros() : 0);
+    long tick(boolean isSuspended) {
+        long excusedMicros =
+                allowance.pauseMicros() + (isSuspended || allowance.awaitsCheckpoint() ? allowance.tickMicros() : 0);
         if (excusedMicros == 0 && checkedUpToSeq == state.lastExecuted()) {
             return 0;
         }
@@ -206,7 +217,7 @@ final class ForwardedRequests {
     /** Returns whether the wait has ended. */
     private boolean advance(Wait wait, long excusedMicros) {
         // Batches beyond the request's turn can keep this replica busy too, so they excuse nothing.
-        if (state.lastExecuted() - state.parameters.pipelineDepth() < wait.outOfTurnSeq) {
+        if (!wait.isSkipped()) {
             wait.extensionMicros += excusedMicros;
         }
         if (isNumberSettled(wait.request)) {

@@ -30,7 +30,7 @@ import org.jspecify.annotations.Nullable;
  * could excuse a silent primary forever, and the third could not change the view by itself.
  *
  * <p>Across distant sites, the timeouts also grow with the round trip, but a backup does not wait for a primary from which
- * no data arrives at all (rule: distant sites).
+ * no data arrives at all (rule: distant sites). After a long batch, {@link ExecutionGrace} suspends the timers.
  */
 public final class PrimaryMonitor {
     /**
@@ -84,15 +84,25 @@ public final class PrimaryMonitor {
         complaints.onViewStarted();
     }
 
+    public void onLongExecution(long seq, long millis) {
+        slowPrimary.grace.onLongExecution(seq, millis);
+        clocks.setExcusedLagMillis(slowPrimary.grace.clockLagMillis());
+    }
+
     /** Advances one tick in the normal case. Returns the reason to leave the view, or null to stay. */
     public @Nullable String tick() {
         slowPrimary.tick();
+        clocks.setExcusedLagMillis(slowPrimary.grace.clockLagMillis());
         if (isMonitoringBackup() && complaints.areEnoughForViewChange()) {
             return Complaints.VIEW_CHANGE_REASON;
         }
         // A request that another request has settled must not run the timer, or it would use up the next request's
         // time.
         state.queue.dropLeadingSettled(state.clientTable);
+        if (slowPrimary.grace.suspendsTimers()) {
+            idleSinceTick = Math.min(state.currentTick(), timerStartTick() + 1);
+            state.queue.excuseTick(state.currentTick());
+        }
         if (!hasPendingWork()) {
             idleSinceTick = state.currentTick();
             // Resignations in an idle cluster must not lengthen the timeouts (rule: idle views).
@@ -135,7 +145,8 @@ public final class PrimaryMonitor {
             }
             // If the peers make progress without this replica, the fault lies with its own connection.
             if (!late && waitedTicks >= state.toTicks(state.parameters.disconnectedTimeoutMillis())) {
-                if (state.connections.isClosedPastTimeout(state.primary())) {
+                // A busy primary with a single thread sends no keep-alives, so its connections can close.
+                if (state.connections.isClosedPastTimeout(state.primary()) && !slowPrimary.grace.isActive()) {
                     return "the primary is disconnected";
                 }
                 if (isDistantPrimarySilent()) {
@@ -151,6 +162,7 @@ public final class PrimaryMonitor {
         long distanceTicks = state.connections.distanceTicks();
         long silentTicks = state.connections.silentTicks(state.primary());
         return distanceTicks > 0
+                && !slowPrimary.grace.isActive()
                 && silentTicks >= state.progress.backoffTimeoutTicks(state.parameters.requestTimeoutMillis())
                 && silentTicks >= SILENT_ROUND_TRIPS * distanceTicks
                 && silentTicks >= state.toTicks(SILENT_STATUS_INTERVALS * state.parameters.statusIntervalMillis());

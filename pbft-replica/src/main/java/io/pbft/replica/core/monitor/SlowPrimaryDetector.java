@@ -27,6 +27,8 @@ public final class SlowPrimaryDetector {
     /** The budget refills by the elapsed time divided by this value. */
     static final int REFILL_DIVISOR = 500;
 
+    final ExecutionGrace grace;
+
     private final ReplicaState state;
     private final DelayAllowance allowance;
     private final ForwardedRequests forwarded;
@@ -50,6 +52,7 @@ public final class SlowPrimaryDetector {
 
     public SlowPrimaryDetector(ReplicaState state, PeerProgress peers, Checkpoints checkpoints) {
         this.state = state;
+        this.grace = new ExecutionGrace(state);
         this.allowance = new DelayAllowance(state, peers, checkpoints);
         this.forwarded = new ForwardedRequests(state, allowance);
         this.usedMicros = new long[state.members.idLimit()];
@@ -96,6 +99,7 @@ public final class SlowPrimaryDetector {
     /** Advances one tick in the normal case. */
     void tick() {
         allowance.tick();
+        grace.tick(forwarded::hasSkippedRequest);
         if (seqsWithTurn.removeIf(seq -> seq <= state.lastExecuted())) {
             state.progress.recordProgress();
         }
@@ -109,7 +113,7 @@ public final class SlowPrimaryDetector {
         if (state.isTransferringState()) {
             forwarded.clear();
         } else {
-            charge(forwarded.tick());
+            charge(forwarded.tick(grace.suspendsTimers()));
         }
     }
 

@@ -90,6 +90,16 @@ public final class ClientPacing {
         }
     }
 
+    /** A primary that is still executing has not started to count the pauses. */
+    void excuseTick() {
+        for (Pace pace : paces.values()) {
+            if (pace.excusedUntilTick >= tick) {
+                pace.excusedUntilTick++;
+                pace.forgetAtTick++;
+            }
+        }
+    }
+
     private long pauseTicks(long steps) {
         return PAUSE_TICKS_MIN + Math.max(0, steps) / STEPS_PER_MILLI / tickMillis;
     }

@@ -47,6 +47,8 @@ public final class ClockEstimator {
     /** The replicas whose clocks are known to be incorrect. */
     private final TreeSet<Integer> skewedReplicas = new TreeSet<>();
 
+    private long excusedLagMillis;
+
     /** The range of plausible clock values, relative to the local clock. */
     private record OffsetRange(boolean known, long lowMillis, long highMillis) {
         /** Clamps {@code millis} to this range. */
@@ -149,10 +151,15 @@ public final class ClockEstimator {
         }
         OffsetRange range = plausibleRange();
         long skewMillis = state.parameters.clockSkewMillis();
-        long lowest = state.wallMillis() + Math.min(0, range.lowMillis()) - skewMillis;
+        long lowest = state.wallMillis() + Math.min(0, range.lowMillis()) - skewMillis - excusedLagMillis;
         long highest = state.wallMillis() + Math.max(0, range.highMillis()) + skewMillis;
         boolean isNotAdvancing = timeMillis <= state.agreedTimeMillis();
         return (timeMillis <= highest || isNotAdvancing) && Math.max(timeMillis, state.agreedTimeMillis()) >= lowest;
+    }
+
+    /** Accepts older timestamps after a long batch (rule: execution grace). */
+    public void setExcusedLagMillis(long millis) {
+        excusedLagMillis = millis;
     }
 
     /** Returns the incorrect clocks with their offsets, or an empty list until a quorum of clocks is known. */

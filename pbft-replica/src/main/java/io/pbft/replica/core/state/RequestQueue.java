@@ -659,6 +659,12 @@ public final class RequestQueue {
         return starvation.hasStarvedClient(tick, ticksMax, pacing);
     }
 
+    /** Keeps a tick from counting towards the fairness timeout or a client's pause (rule: execution grace). */
+    public void excuseTick(long tick) {
+        starvation.excuseTick(tick, pacing);
+        pacing.excuseTick();
+    }
+
     /** See {@link StarvationChecks#overdueRequests}. */
     public List<Signed<Request>> overdueRequests(long tick, long ticks, int max) {
         return starvation.overdueRequests(tick, ticks, max);

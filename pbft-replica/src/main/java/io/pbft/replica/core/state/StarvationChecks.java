@@ -38,14 +38,24 @@ final class StarvationChecks {
     boolean hasStarvedClient(long tick, long ticksMax, ClientPacing pacing) {
         for (ClientQueue queue : clientQueues.values()) {
             QueuedRequest first = queue.byArrival.firstEntry().getValue();
-            long since = Math.max(first.waitStartTick, queue.servedTick);
-            since = Math.max(
-                    since, pacing.excusedUntilTick(first.request.statement().client()));
+            long since = waitingSinceTick(queue, pacing);
             if (tick - since >= ticksMax && first.arrivalNumber < highestExecutedArrival) {
                 return true;
             }
         }
         return false;
+    }
+
+    void excuseTick(long tick, ClientPacing pacing) {
+        for (ClientQueue queue : clientQueues.values()) {
+            queue.servedTick = Math.min(tick, waitingSinceTick(queue, pacing) + 1);
+        }
+    }
+
+    private static long waitingSinceTick(ClientQueue queue, ClientPacing pacing) {
+        QueuedRequest first = queue.byArrival.firstEntry().getValue();
+        long since = Math.max(first.waitStartTick, queue.servedTick);
+        return Math.max(since, pacing.excusedUntilTick(first.request.statement().client()));
     }
 
     /**

@@ -83,6 +83,7 @@ public record Finding(String code, boolean blocks, String what, String how, Stri
         CLIENT_BAD_SIGNATURES("Client I sends requests with invalid signatures."),
         CLIENT_EQUIVOCATION("Client I signs conflicting requests."),
         CLIENT_THROTTLED("Client I is throttled because it sends too many requests."),
+        CLIENT_EXPENSIVE("Client I delays all other clients with expensive calls."),
         CLIENT_NOT_READING("Client I does not read its replies."),
         HANDSHAKE_SLOTS_EXHAUSTED("Unauthenticated peers exhaust the handshake slots of replicas J.");
 

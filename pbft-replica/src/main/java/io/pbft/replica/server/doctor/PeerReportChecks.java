@@ -44,11 +44,13 @@ final class PeerReportChecks {
 
     private final Quorum quorum;
     private final Members members;
+    private final boolean hasCharter;
     private final List<ProbeResult> runningReplicas;
     private final List<Finding> findings = new ArrayList<>();
 
     private PeerReportChecks(ClusterConfig cluster, List<ProbeResult> runningReplicas) {
         this.quorum = cluster.quorum();
+        this.hasCharter = cluster.charter().exists();
         this.members = cluster.era().members();
         this.runningReplicas = runningReplicas;
     }
@@ -180,12 +182,14 @@ final class PeerReportChecks {
         });
     }
 
-    private static String clientRemedy(String client) {
+    private String clientRemedy(String client) {
         return "Find the program that uses the key in client-" + client
-                + ". If you do not recognize it, run: pbft client revoke --dir D " + client;
+                + ". If you do not recognize it, run: pbft client revoke --dir D " + client
+                + (hasCharter ? " --propose FILE" : "");
     }
 
     private void checkAbusiveClients() {
+        checkClientAbuse(AbuseReport::expensive, Kind.CLIENT_EXPENSIVE, "spent seconds on its calls in one batch");
         checkClientAbuse(AbuseReport::greedy, Kind.CLIENT_THROTTLED, "paused reading from it to protect other clients");
         checkClientAbuse(
                 AbuseReport::deaf,

@@ -40,6 +40,7 @@ final class EraContext {
     final LocalStatus localStatus;
     final ServiceReporter services;
     final ServiceWatchdog watchdog;
+    final BatchStopwatch stopwatch = new BatchStopwatch(System::nanoTime);
 
     /** The ledger, if this era has one. It is set before the network and the core start. */
     volatile Optional<VoterLedger> ledger = Optional.empty();
@@ -91,7 +92,11 @@ final class EraContext {
     /** Starts to report and record the service calls of the core's thread. */
     void watchThisThread() {
         watchdog.watchThisThread();
-        ServiceCallTracker.ofThisThread().setBatchCallListener(executedBatches.orElseThrow()::recordCall);
+        ExecutedBatches executed = executedBatches.orElseThrow();
+        ServiceCallTracker.ofThisThread().setBatchCallListener(call -> {
+            executed.recordCall(call);
+            stopwatch.onCall(call.client());
+        });
     }
 
     /** Queues an input for the core's thread. */

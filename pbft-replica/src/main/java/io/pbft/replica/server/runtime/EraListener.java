@@ -4,9 +4,11 @@ import io.pbft.checkpoint.StateView;
 import io.pbft.checkpoint.StorageFailure;
 import io.pbft.checkpoint.journal.Journal;
 import io.pbft.crypto.PublicKey;
+import io.pbft.protocol.Administrators;
 import io.pbft.protocol.Link;
 import io.pbft.protocol.NodeId;
 import io.pbft.protocol.codec.Codec;
+import io.pbft.protocol.ledger.FiredTimer;
 import io.pbft.protocol.membership.Succession;
 import io.pbft.protocol.message.CheckpointCertificate;
 import io.pbft.protocol.message.ProposedBatch;
@@ -23,6 +25,7 @@ import io.pbft.replica.server.files.EraStore;
 import io.pbft.replica.server.net.ConnectionFlow;
 import io.pbft.replica.server.net.TransportOutbox;
 import io.pbft.replica.server.status.HaltCause;
+import java.time.Duration;
 import java.util.List;
 import java.util.Map;
 import java.util.OptionalLong;
@@ -87,8 +90,18 @@ final class EraListener implements DriverListener {
     }
 
     @Override
-    public void onExpensiveTurn(int client, long steps) {
-        failureLog.logTurn(client, steps);
+    public long onCallsEnded(Effect.Execute batch) {
+        return context.stopwatch.stop(this::onLongTurn).toMillis();
+    }
+
+    /** An administrator's migration is expected to take long, and the timers have no key to revoke. */
+    private void onLongTurn(int client, Duration time) {
+        if (client == FiredTimer.CLIENT) {
+            failureLog.logTurn("the timers", time);
+        } else if (client < Administrators.FIRST_ID) {
+            failureLog.logTurn("client " + client, time);
+            monitoring.get().clusterMonitor().abuseTracker().onLongTurn(client, time);
+        }
     }
 
     @Override
@@ -126,6 +139,11 @@ final class EraListener implements DriverListener {
     @Override
     public void onStageEntered(long seq, Stage stage) {
         monitoring.get().metrics().stageTimer().onStageEntered(seq, stage);
+        if (stage == Stage.EXECUTE) {
+            // Peers may need this replica's COMMIT to start the batch too (rule: execution grace).
+            outbox.peers().forEach(network.transport()::flush);
+            context.stopwatch.start();
+        }
     }
 
     @Override

@@ -1,9 +1,7 @@
 package io.pbft.replica.server.runtime;
 
-import io.pbft.protocol.ledger.FiredTimer;
 import io.pbft.protocol.service.Rejection;
 import io.pbft.replica.driver.OperationFailure;
-import io.pbft.replica.limits.WorkBudget;
 import io.pbft.replica.text.PlainText;
 import java.time.Duration;
 import java.util.HashSet;
@@ -29,7 +27,6 @@ final class FailureLog {
     private static final int MESSAGE_CHARS_MAX = 1_000;
     private static final int CAUSES_MAX = 8;
     private static final int FINGERPRINT_FRAMES = 8;
-    private static final long LONG_TURN_STEPS = 16 * WorkBudget.STEPS;
 
     private final int replica;
     private final LongSupplier nanoClock;
@@ -64,15 +61,13 @@ final class FailureLog {
     }
 
     /** Names a client that the batch budget could not stop. Such a turn takes so long that it cannot flood the log. */
-    void logTurn(int client, long steps) {
-        if (steps > LONG_TURN_STEPS) {
-            LOG.warn(
-                    "replica {}: {} needed {} steps in one batch, which delayed all clients. Run pbft service try"
-                            + " to see whether the batch budget counts the service's code, or revoke the client",
-                    replica,
-                    client == FiredTimer.CLIENT ? "the timers" : "client " + client,
-                    steps);
-        }
+    void logTurn(String caller, Duration time) {
+        LOG.warn(
+                "replica {}: {} took {} ms in one batch, which delayed all clients."
+                        + " See CLIENT_EXPENSIVE in docs/how-to/troubleshoot.md",
+                replica,
+                caller,
+                time.toMillis());
     }
 
     private Level chooseLevel(OperationFailure failure) {

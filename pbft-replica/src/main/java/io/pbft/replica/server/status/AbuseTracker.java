@@ -2,6 +2,7 @@ package io.pbft.replica.server.status;
 
 import io.pbft.protocol.NodeId;
 import java.net.InetAddress;
+import java.time.Duration;
 import java.util.Comparator;
 import java.util.LinkedHashMap;
 import java.util.List;
@@ -28,6 +29,7 @@ public final class AbuseTracker {
     private final LongSupplier nanoClock;
     private final Map<Integer, IncidentCount> throttledClients = new LinkedHashMap<>();
     private final Map<Integer, IncidentCount> nonReadingClients = new LinkedHashMap<>();
+    private final Map<Integer, IncidentCount> expensiveClients = new LinkedHashMap<>();
     private final Map<String, IncidentCount> unauthenticatedPeers = new LinkedHashMap<>();
 
     /** Counts all unauthenticated peers together, because each attempt may come from a different address. */
@@ -38,16 +40,21 @@ public final class AbuseTracker {
     }
 
     public synchronized void onClientThrottled(NodeId client) {
-        recordIncident(throttledClients, client.index());
+        recordIncident(throttledClients, client.index(), 1);
     }
 
     public synchronized void onClientNotReading(NodeId client) {
-        recordIncident(nonReadingClients, client.index());
+        recordIncident(nonReadingClients, client.index(), 1);
+    }
+
+    /** Each second counts as one incident. */
+    public synchronized void onLongTurn(int client, Duration time) {
+        recordIncident(expensiveClients, client, time.toSeconds());
     }
 
     public synchronized void onUnauthenticatedPeer(InetAddress address) {
-        unauthenticatedTotal = addIncident(unauthenticatedTotal);
-        recordIncident(unauthenticatedPeers, address.getHostAddress());
+        unauthenticatedTotal = addIncident(unauthenticatedTotal, 1);
+        recordIncident(unauthenticatedPeers, address.getHostAddress(), 1);
     }
 
     synchronized AbuseReport recentReport() {
@@ -55,22 +62,23 @@ public final class AbuseTracker {
         return new AbuseReport(
                 offenders(throttledClients, INCIDENTS_MIN),
                 offenders(nonReadingClients, INCIDENTS_MIN),
-                crowded ? offenders(unauthenticatedPeers, 1) : List.of());
+                crowded ? offenders(unauthenticatedPeers, 1) : List.of(),
+                offenders(expensiveClients, INCIDENTS_MIN));
     }
 
-    private <T> void recordIncident(Map<T, IncidentCount> all, T offender) {
-        all.put(offender, addIncident(all.remove(offender)));
+    private <T> void recordIncident(Map<T, IncidentCount> all, T offender, long count) {
+        all.put(offender, addIncident(all.remove(offender), count));
         if (all.size() > TRACKED_MAX) {
             all.remove(all.keySet().iterator().next());
         }
     }
 
-    private IncidentCount addIncident(@Nullable IncidentCount before) {
+    private IncidentCount addIncident(@Nullable IncidentCount before, long count) {
         long now = nanoClock.getAsLong();
         if (before == null || now - before.lastNanos() > RETENTION_NANOS) {
-            return new IncidentCount(1, now);
+            return new IncidentCount(count, now);
         }
-        return now - before.lastNanos() < INCIDENT_GAP_NANOS ? before : new IncidentCount(before.count() + 1, now);
+        return now - before.lastNanos() < INCIDENT_GAP_NANOS ? before : new IncidentCount(before.count() + count, now);
     }
 
     /** Returns the nodes with at least {@code times} incidents, the most frequent first. */

@@ -289,8 +289,12 @@ class FindingTest {
     }
 
     private void bears(int id, List<Integer> greedy, List<Integer> deaf, List<String> strangers) {
+        bears(id, new AbuseReport(greedy, deaf, strangers, List.of()));
+    }
+
+    private void bears(int id, AbuseReport nuisances) {
         ReplicaStatus status = Diagnosis.status(seen.get(id));
-        AbuseReport nuisances = new AbuseReport(greedy, deaf, strangers);
+
         HealthReport news = new HealthReport(
                 status, true, "", "1", 0, 1L << 40, List.of(), Versions.VERSION_1_DEFAULTS, List.of(), nuisances);
         seen.set(id, ProbeResult.of(id, "host" + id, news, 0, 2));
@@ -303,9 +307,11 @@ class FindingTest {
                 2,
                 id -> bears(
                         id,
-                        kind == Kind.CLIENT_THROTTLED ? client : List.of(),
-                        kind == Kind.CLIENT_NOT_READING ? client : List.of(),
-                        List.of()));
+                        new AbuseReport(
+                                kind == Kind.CLIENT_THROTTLED ? client : List.of(),
+                                kind == Kind.CLIENT_NOT_READING ? client : List.of(),
+                                List.of(),
+                                kind == Kind.CLIENT_EXPENSIVE ? client : List.of())));
         return client.toArray();
     }
 
@@ -442,7 +448,7 @@ class FindingTest {
                     case SERVICE_SUSPENDED, TIMERS_FAILED, ROWS_FAILED -> serviceScene(kind);
                     case CLIENT_BAD_SIGNATURES -> refused("BAD_SIGNATURE");
                     case CLIENT_EQUIVOCATION -> refused("CONTRADICTION");
-                    case CLIENT_THROTTLED, CLIENT_NOT_READING -> burdened(kind);
+                    case CLIENT_THROTTLED, CLIENT_EXPENSIVE, CLIENT_NOT_READING -> burdened(kind);
                     case HANDSHAKE_SLOTS_EXHAUSTED ->
                         after(() -> bears(3, List.of(), List.of(), List.of("192.0.2.7")), List.of(3));
                     case REJOINED_WITH_OLD_KEY, NO_SIZE_LIMIT, GUESTS_ENABLED, JAVA_MISMATCH ->

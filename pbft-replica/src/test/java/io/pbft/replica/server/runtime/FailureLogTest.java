@@ -9,6 +9,7 @@ import ch.qos.logback.classic.spi.ThrowableProxyUtil;
 import ch.qos.logback.core.read.ListAppender;
 import io.pbft.replica.driver.OperationFailure;
 import io.pbft.replica.driver.OperationFailure.Kind;
+import java.time.Duration;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
@@ -64,10 +65,9 @@ class FailureLogTest {
     }
 
     @Test
-    void namesOnlyAClientWhoseTurnFarExceededTheBudget() {
-        log.logTurn(5, 50_000_000);
-        log.logTurn(6, 500_000_000);
-        assertThat(lines.list).singleElement().asString().contains("client 6 needed 500000000 steps");
+    void namesTheClientOfALongTurn() {
+        log.logTurn("client 6", Duration.ofSeconds(2));
+        assertThat(lines.list).singleElement().asString().contains("client 6 took 2000 ms");
     }
 
     @Test

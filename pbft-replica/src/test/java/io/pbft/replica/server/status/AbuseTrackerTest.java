@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.pbft.protocol.NodeId;
 import java.net.InetAddress;
 import java.net.UnknownHostException;
+import java.time.Duration;
 import java.util.List;
 import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.Test;
@@ -27,7 +28,7 @@ class AbuseTrackerTest {
             allAtOnce(Math.min(i, 1));
         }
         assertThat(watch.recentReport())
-                .isEqualTo(new AbuseReport(List.of(1), List.of(2), List.of("10.0.0.1", "10.0.0.0")));
+                .isEqualTo(new AbuseReport(List.of(1), List.of(2), List.of("10.0.0.1", "10.0.0.0"), List.of()));
         seconds += 61;
         assertThat(watch.recentReport()).isEqualTo(AbuseReport.NONE);
     }
@@ -50,5 +51,15 @@ class AbuseTrackerTest {
         assertThat(watch.recentReport().strangers())
                 .hasSize(AbuseReport.LIST_SIZE_MAX)
                 .allMatch(address -> address.startsWith("10.0.3."));
+    }
+
+    @Test
+    void clientIsExpensiveOnceItsLongTurnsAddUpToThreeSeconds() {
+        watch.onLongTurn(1, Duration.ofSeconds(2));
+        watch.onLongTurn(2, Duration.ofSeconds(20));
+        assertThat(watch.recentReport().expensive()).containsExactly(2);
+        seconds += 5;
+        watch.onLongTurn(1, Duration.ofSeconds(1));
+        assertThat(watch.recentReport().expensive()).containsExactly(2, 1);
     }
 }
