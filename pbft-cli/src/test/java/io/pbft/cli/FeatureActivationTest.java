@@ -75,6 +75,9 @@ class FeatureActivationTest {
         assertThat(CommandRun.of("service", "activate", "--dir", dir, withNewApi, "--no-confirm-outcomes")
                         .err())
                 .contains("lacks feature level 5");
+        assertThat(CommandRun.of("service", "activate", "--dir", dir, withNewApi, "--min-steps=1")
+                        .err())
+                .contains("lacks feature level 6");
         assertThat(CommandRun.of("service", "activate", "--dir", dir, withNewApi)
                         .err())
                 .contains("uses API of release 0.6.0", "pbft-features=4");

@@ -127,6 +127,7 @@ record AdminText(Supplier<Optional<ClusterConfig>> era, Function<PublicKey, Opti
                 + change.limits()
                         .map(limits -> " and limits of " + limits.describe())
                         .orElse("")
+                + (change.minSteps() == 0 ? "" : ", at a minimum price of " + change.minSteps() + " steps")
                 + (change.confirmsOutcomes() ? "" : ", without confirmed outcomes")
                 + (change.replaced().equals(Digest.ZERO)
                         ? ""

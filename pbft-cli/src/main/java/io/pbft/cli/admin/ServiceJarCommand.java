@@ -10,6 +10,7 @@ import io.pbft.client.admin.internal.JarChanges;
 import io.pbft.protocol.Quorum;
 import io.pbft.protocol.governance.Action;
 import io.pbft.protocol.membership.Feature;
+import io.pbft.protocol.membership.JarRules;
 import io.pbft.protocol.membership.ServiceReport;
 import io.pbft.protocol.service.JarVersion;
 import io.pbft.protocol.service.WorkLimits;
@@ -98,6 +99,20 @@ abstract class ServiceJarCommand implements Callable<Integer> {
                         + " Needs feature level 5.")
         private boolean unconfirmed;
 
+        @Option(
+                names = "--min-steps",
+                paramLabel = "N",
+                description = "Charge each call at least N of a batch's 8388608 steps (default: 0). This shortens"
+                        + " the delay that an expensive client causes, but lowers the throughput."
+                        + " Needs feature level 6.")
+        private int minSteps;
+
+        private Action.ChangeJar withOptions(PinnedJar jar, int level, Action.ChangeJar plain) {
+            Action.ChangeJar priced = minSteps > 0 ? plain.withMinSteps(minSteps) : plain;
+            Action.ChangeJar change = unconfirmed ? priced.withoutConfirmation() : priced;
+            return requireApi(jar, level, JarChanges.requireSupported(change, level));
+        }
+
         private static Action.ChangeJar requireApi(PinnedJar jar, int level, Action.ChangeJar change) {
             for (NewApi api : NewApi.hiddenAt(level)) {
                 jar.firstUseOfNewApi(api).ifPresent(use -> {
@@ -124,15 +139,23 @@ abstract class ServiceJarCommand implements Callable<Integer> {
 
         @Override
         public Integer call() {
+            if (minSteps < 0 || minSteps > JarRules.MIN_STEPS_MAX) {
+                throw CliException.usage("--min-steps must be 0 to " + JarRules.MIN_STEPS_MAX + ", found " + minSteps);
+            }
             PinnedJar pinned = ServiceFiles.readPinned(file);
             JarVersion jar = pinned.version();
             Optional<WorkLimits> limits = limitOptions.forJar(pinned);
-            if (unconfirmed) {
+            if (unconfirmed || minSteps > 0) {
                 WorkLimits named = limits.orElse(WorkLimits.DEFAULT);
                 return run(
-                        admin -> JarChanges.requireSupported(
-                                admin.jarActivation(jar).withLimits(named).withoutConfirmation(), admin.featureLevel()),
-                        changes -> changes.activation(jar).withLimits(named).withoutConfirmation());
+                        admin -> withOptions(
+                                pinned,
+                                admin.featureLevel(),
+                                admin.jarActivation(jar).withLimits(named)),
+                        changes -> withOptions(
+                                pinned,
+                                changes.featureLevel(),
+                                changes.activation(jar).withLimits(named)));
             }
             if (limits.isPresent()) {
                 return run(

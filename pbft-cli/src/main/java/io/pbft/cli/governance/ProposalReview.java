@@ -23,6 +23,7 @@ import io.pbft.protocol.membership.ParameterValues;
 import io.pbft.protocol.membership.RecoveryPolicy;
 import io.pbft.protocol.service.WorkLimits;
 import io.pbft.protocol.wire.Addresses;
+import io.pbft.replica.limits.WorkBudget;
 import io.pbft.support.text.Phrases;
 import java.time.Instant;
 import java.time.temporal.ChronoUnit;
@@ -317,6 +318,11 @@ final class ProposalReview {
                     .isPresent()) {
                 text.warn(
                         "The step limit exceeds the default, so a faulty operation can pause the cluster for longer.");
+            }
+            if (change.minSteps() > 0) {
+                text.value("price", "at least " + change.minSteps() + " steps per call");
+                text.warn("A batch will run only about " + WorkBudget.STEPS / change.minSteps()
+                        + " calls of this service, which limits its throughput.");
             }
             if (!change.confirmsOutcomes()) {
                 text.warn("Replicas will reply before a quorum has confirmed this version's outcomes."

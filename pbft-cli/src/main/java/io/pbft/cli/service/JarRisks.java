@@ -34,6 +34,7 @@ public final class JarRisks {
                     .filter(rules -> Collections.frequency(claims, rules) >= quorum.weak())
                     .findFirst()
                     .ifPresent(rules -> saved.put("steps", rules.limits().steps())
+                            .put("minSteps", rules.minSteps())
                             .put("depth", rules.limits().depth())
                             .put("level", rules.level())
                             .put("optedOut", rules.has(Feature.JAR_LEVELS) && !rules.confirmsOutcomes()));
@@ -55,6 +56,11 @@ public final class JarRisks {
         List<String> risks = new ArrayList<>();
         compare("--max-steps", before.path("steps"), after.steps(), WorkLimits.DEFAULT.steps(), risks);
         compare("--max-depth", before.path("depth"), after.depth(), WorkLimits.DEFAULT.depth(), risks);
+        if (change.minSteps() == 0 && before.path("minSteps").asInt() > 0) {
+            risks.add("The activation removes the minimum price of a call, so one client can delay all others for"
+                    + " longer. To keep the price, pass --min-steps "
+                    + before.path("minSteps").asInt() + ".");
+        }
         if (before.path("optedOut").asBoolean() == change.confirmsOutcomes()) {
             risks.add(
                     change.confirmsOutcomes()

@@ -372,6 +372,8 @@ class OfflineCommandsTest {
                 .contains("limits 50000000 steps and 99 nested calls", "exceeds the default");
         assertThat(review(new Action.ChangeJar(new JarVersion("bank", 2, jar), jar).withoutConfirmation()))
                 .contains("acknowledged writes can be contradicted or lost");
+        assertThat(review(new Action.ChangeJar(new JarVersion("bank", 2, jar), jar).withMinSteps(65_536)))
+                .contains("at least 65536 steps per call", "about 128 calls");
         assertThat(expected.keySet().stream().flatMap(List::stream).<Class<?>>map(Object::getClass))
                 .contains(Action.class.getPermittedSubclasses());
     }

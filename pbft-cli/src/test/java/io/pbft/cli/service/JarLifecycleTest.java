@@ -102,7 +102,7 @@ class JarLifecycleTest {
                         .err())
                 .contains("Warning: native.jar: libfast.so: native code");
 
-        Path proposal = propose("service", "activate", second, "--no-confirm-outcomes");
+        Path proposal = propose("service", "activate", second, "--no-confirm-outcomes", "--min-steps=65536");
         assertThat(run("proposal", "show", "--dir", temp.resolve("b"), proposal))
                 .contains("version 2 of the service echo", TestJars.sha256(second), TestJars.sha256(first));
         TestJars.pinned(jars(0), 2, "two");
@@ -172,7 +172,7 @@ class JarLifecycleTest {
         assertThat(call()).isEqualTo("two");
         assertThat(run("config", "--dir", dir))
                 .contains("echo: version 2, not pinned, sha256 " + TestJars.sha256(both));
-        assertThat(run("service", "activate", "--dir", dir, third, "--no-confirm-outcomes"))
+        assertThat(run("service", "activate", "--dir", dir, third, "--no-confirm-outcomes", "--min-steps=65536"))
                 .contains(TestJars.sha256(third));
         assertThat(call()).isEqualTo("three");
 
@@ -316,7 +316,8 @@ class JarLifecycleTest {
 
     private void assertReviewWarnsOfAnOmittedOptOut(Path dir) throws IOException {
         Path proposal = propose("service", "activate", TestJars.pinned(temp.resolve("third"), 3, "three"));
-        assertThat(run("proposal", "show", "--dir", dir, proposal)).contains("pass --no-confirm-outcomes");
+        assertThat(run("proposal", "show", "--dir", dir, proposal))
+                .contains("pass --no-confirm-outcomes", "--min-steps");
     }
 
     private void assertLearnerWaitsFor(Path jar, Path dir) throws IOException {

@@ -60,4 +60,12 @@ class JarRisksTest {
                 .anyMatch(risk -> risk.contains("lose acknowledged writes"));
         assertThat(risks(NEXT)).anyMatch(risk -> risk.contains("pbft config"));
     }
+
+    @Test
+    void omittedMinimumPriceIsARisk() {
+        JarRules priced = new JarRules(WorkLimits.DEFAULT, 6, true, 65_536);
+
+        assertThat(risks(NEXT, priced, priced)).singleElement().asString().contains("--min-steps 65536");
+        assertThat(risks(NEXT.withMinSteps(65_536), priced, priced)).isEmpty();
+    }
 }

@@ -175,6 +175,14 @@ final class ActiveSettings {
 
     /** Returns the rules that a change would record now. */
     Optional<JarRules> rulesFor(Action.ChangeJar change) {
+        if (change.minSteps() > 0) {
+            if (!isActive(Feature.MINIMUM_PRICE)) {
+                // This message becomes a replicated result, so it must not change.
+                throw new IllegalStateException("--min-steps needs feature level 6. Activate pbft-features=6 first");
+            }
+            return change.limits()
+                    .map(limits -> new JarRules(limits, featureLevel(), change.confirmsOutcomes(), change.minSteps()));
+        }
         if (!change.confirmsOutcomes()) {
             if (!isActive(Feature.JAR_LEVELS)) {
                 // This message becomes a replicated result, so it must not change.

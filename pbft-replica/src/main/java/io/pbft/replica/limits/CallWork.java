@@ -15,6 +15,7 @@ public final class CallWork {
     private long agreedSteps;
     private long meteredSteps;
     private long accessSteps;
+    private long minSteps;
     private boolean hasBudget = true;
 
     private CallWork() {}
@@ -36,6 +37,7 @@ public final class CallWork {
         agreedSteps = 0;
         meteredSteps = 0;
         accessSteps = 0;
+        minSteps = 0;
     }
 
     public void runUncounted(Runnable code) {
@@ -64,6 +66,15 @@ public final class CallWork {
     /** Adds local steps for an access to the state, which is the only visible work of a service without limits. */
     public void addAccess(long bytes) {
         accessSteps += ENTRY_STEPS + bytes / 8;
+    }
+
+    /** The parts of a bundle share one work limit, so the bundle pays only the highest of their minimum prices. */
+    void raiseMinSteps(long steps) {
+        minSteps = Math.max(minSteps, steps);
+    }
+
+    long minSteps() {
+        return minSteps;
     }
 
     long agreedSteps() {

@@ -17,11 +17,13 @@ public record LimitedMachine(StateMachine inner, JarRules rules) implements Stat
 
     @Override
     public Bytes apply(Operation operation, State state) {
+        CallWork.ofThisThread().raiseMinSteps(rules.minSteps());
         return WorkMeter.run(rules, () -> inner.apply(operation, MeteredState.of(state)));
     }
 
     @Override
     public Bytes query(Operation operation, StateView state) {
+        CallWork.ofThisThread().raiseMinSteps(rules.minSteps());
         return WorkMeter.run(rules, () -> inner.query(operation, MeteredState.ofView(state)));
     }
 }

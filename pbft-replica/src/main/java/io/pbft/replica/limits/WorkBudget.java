@@ -63,8 +63,9 @@ public final class WorkBudget {
     /** Charges the call that has just ended. */
     public void end(int operationBytes) {
         long steps = work.agreedSteps() - FREE_STEPS_PER_OPERATION_BYTE * operationBytes;
-        agreedSteps += round(steps);
-        running.agreedSteps += round(steps);
+        long price = Math.max(round(steps), work.minSteps());
+        agreedSteps += price;
+        running.agreedSteps += price;
         running.localSteps += Math.max(steps, work.localSteps());
     }
 

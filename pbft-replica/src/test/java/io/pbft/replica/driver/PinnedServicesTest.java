@@ -175,7 +175,7 @@ class PinnedServicesTest {
         seq++;
         List<Input.Result> results = new OperationRunner(machine, store, settings, failure -> {})
                 .run(new Effect.Execute(seq, seq, Digest.ZERO, List.of(calls), ResultBudget.UNBOUNDED));
-        return Stream.iterate(0, i -> i < calls.length, i -> i + 1)
+        return Stream.iterate(0, i -> i < results.size(), i -> i + 1)
                 .map(i -> calls[i].client() > 0 && results.get(i).outcome() == Outcome.EXECUTED
                         ? DONE
                         : results.get(i).content().toUtf8())
@@ -338,6 +338,19 @@ class PinnedServicesTest {
         jars.add(third);
         run(change(third.version(), second.version().digest()));
         assertThat(settings.rules()).isEqualTo(Map.of("log", JarRules.atLevel(4, WorkLimits.DEFAULT)));
+    }
+
+    @Test
+    void activationSetsAMinimumPriceOnlyFromLevel6AndOnlyForItsVersion() {
+        Effect.OperationCall add = change(new Action.ChangeJar(first.version(), Digest.ZERO).withMinSteps(1 << 22));
+        assertThat(run(activateRelease(FeatureLevel.SERVICE, 3, 5), add).get(1)).contains("needs feature level 6");
+        assertThat(run(activateRelease(FeatureLevel.SERVICE, 5, 6), add)).containsOnly(DONE);
+        settings.reload(systemEntries());
+        Effect.OperationCall call =
+                new Effect.OperationCall(0, Service.prefix("log").concat(Bytes.utf8("a")));
+        assertThat(run(call, call, call)).hasSize(2);
+        run(change(second.version(), first.version().digest()));
+        assertThat(run(call, call, call)).hasSize(3);
     }
 
     @Test

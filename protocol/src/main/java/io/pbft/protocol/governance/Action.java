@@ -9,6 +9,7 @@ import io.pbft.crypto.Signer;
 import io.pbft.protocol.BuiltInService;
 import io.pbft.protocol.ClusterConfig.ReplicaInfo;
 import io.pbft.protocol.membership.Approvals;
+import io.pbft.protocol.membership.JarRules;
 import io.pbft.protocol.service.JarVersion;
 import io.pbft.protocol.service.Timer;
 import io.pbft.protocol.service.WorkLimits;
@@ -355,8 +356,11 @@ public sealed interface Action {
      * @param limits replaces {@link WorkLimits#DEFAULT} for this version. Below feature level 4 a jar has no limits, and a
      *     change that chooses some fails
      * @param confirmsOutcomes internal. If false, the change needs feature level 5 and must name its limits
+     * @param minSteps internal. The least that a call costs in the batch budget, or 0. A price needs feature level 6
+     *     and named limits
      */
-    record ChangeJar(JarVersion next, Digest replaced, Optional<WorkLimits> limits, boolean confirmsOutcomes)
+    record ChangeJar(
+            JarVersion next, Digest replaced, Optional<WorkLimits> limits, boolean confirmsOutcomes, int minSteps)
             implements Action {
         @ApiStatus.Internal
         @SuppressWarnings("exports")
@@ -364,6 +368,14 @@ public sealed interface Action {
             if (!confirmsOutcomes && (limits.isEmpty() || next.isRetired())) {
                 throw new IllegalArgumentException("only an activation with limits can turn off confirmed outcomes");
             }
+            Fields.requireRange(
+                    "minSteps", minSteps, 0, limits.isEmpty() || next.isRetired() ? 0 : JarRules.MIN_STEPS_MAX);
+        }
+
+        @ApiStatus.Internal
+        @SuppressWarnings("exports")
+        public ChangeJar(JarVersion next, Digest replaced, Optional<WorkLimits> limits, boolean confirmsOutcomes) {
+            this(next, replaced, limits, confirmsOutcomes, 0);
         }
 
         public ChangeJar(JarVersion next, Digest replaced, Optional<WorkLimits> limits) {
@@ -376,14 +388,30 @@ public sealed interface Action {
 
         /** Returns this change with the given limits. */
         public ChangeJar withLimits(WorkLimits chosen) {
-            return new ChangeJar(next, replaced, Optional.of(chosen), confirmsOutcomes);
+            return new ChangeJar(next, replaced, Optional.of(chosen), confirmsOutcomes, minSteps);
         }
 
         /** Internal. Returns this change for a jar whose outcomes a replica reveals before a quorum has confirmed them. */
         @ApiStatus.Internal
         @SuppressWarnings("exports")
         public ChangeJar withoutConfirmation() {
-            return new ChangeJar(next, replaced, Optional.of(limits.orElse(WorkLimits.DEFAULT)), false);
+            return new ChangeJar(next, replaced, Optional.of(limits.orElse(WorkLimits.DEFAULT)), false, minSteps);
+        }
+
+        /** Internal. Returns this change with a minimum price, which must be positive. */
+        @ApiStatus.Internal
+        @SuppressWarnings("exports")
+        public ChangeJar withMinSteps(int price) {
+            Fields.requireRange("minSteps", price, 1, JarRules.MIN_STEPS_MAX);
+            return new ChangeJar(
+                    next, replaced, Optional.of(limits.orElse(WorkLimits.DEFAULT)), confirmsOutcomes, price);
+        }
+
+        @Override
+        @ApiStatus.Internal
+        @SuppressWarnings("exports")
+        public int minSteps() {
+            return minSteps;
         }
 
         @Override
@@ -397,6 +425,7 @@ public sealed interface Action {
         @Override
         public String toString() {
             return "ChangeJar[next=" + next + ", replaced=" + replaced + ", limits=" + limits
+                    + (minSteps == 0 ? "" : ", minSteps=" + minSteps)
                     + (confirmsOutcomes ? "]" : ", confirmsOutcomes=false]");
         }
 

@@ -110,6 +110,11 @@ final class ActionCodec {
     }
 
     private static List<Object> jarFields(Action.ChangeJar it) {
+        if (it.minSteps() > 0) {
+            WorkLimits limits = it.limits().orElseThrow();
+            int confirms = it.confirmsOutcomes() ? 1 : 0;
+            return List.of(28, it.next(), it.replaced(), limits.steps(), limits.depth(), confirms, it.minSteps());
+        }
         int code = it.confirmsOutcomes() ? 25 : 27;
         return it.limits()
                 .map(limits -> List.<Object>of(code, it.next(), it.replaced(), limits.steps(), limits.depth()))
@@ -154,6 +159,13 @@ final class ActionCodec {
                 new Action.ChangeJar(
                         JarVersion.read(in), in.digest("replaced"), Optional.of(WorkLimits.read(in)), code == 25);
             case 26 -> new Action.RestoreIdentity(text(in));
+            case 28 ->
+                new Action.ChangeJar(
+                                JarVersion.read(in),
+                                in.digest("replaced"),
+                                Optional.of(WorkLimits.read(in)),
+                                in.u32("confirmsOutcomes", 1) == 1)
+                        .withMinSteps(number(in));
             default -> throw new IllegalArgumentException("action " + code + " is unknown to this release");
         };
     }

@@ -179,7 +179,7 @@ public sealed interface AdminOperation {
             submit.approved().put(out);
         } else if (this instanceof ChangeJar jar) {
             Action.ChangeJar action = jar.change().change().action();
-            out.u8(action.limits().isEmpty() ? 18 : action.confirmsOutcomes() ? 19 : 21);
+            out.u8(action.minSteps() > 0 ? 22 : action.limits().isEmpty() ? 18 : action.confirmsOutcomes() ? 19 : 21);
             jar.change().put(out);
         } else if (this instanceof ListReservations list) {
             out.u8(20);
@@ -196,7 +196,7 @@ public sealed interface AdminOperation {
     static AdminOperation decode(Bytes encoding) {
         WireReader in = new WireReader(encoding);
         try {
-            int code = in.u8("code", 21);
+            int code = in.u8("code", 22);
             AdminOperation operation = switch (code) {
                 case 1 -> new ChangeRegistration(Change.read(in));
                 case 2 -> new ListRegistrations(in.u32("from", Integer.MAX_VALUE));
@@ -217,7 +217,8 @@ public sealed interface AdminOperation {
                 case 17 -> new SubmitProposal(Proposal.Approved.read(in));
                 case 18, 19, 21 -> new ChangeJar(JarChange.Approved.read(in, code != 18, code != 21));
                 case 20 -> new ListReservations(in.bytes("after", PublicKey.SIZE));
-                default -> throw in.malformed(Reason.UNKNOWN_CODE, "code", "1 to 21", code);
+                case 22 -> new ChangeJar(JarChange.Approved.readWithPrice(in));
+                default -> throw in.malformed(Reason.UNKNOWN_CODE, "code", "1 to 22", code);
             };
             in.requireEnd();
             return operation;

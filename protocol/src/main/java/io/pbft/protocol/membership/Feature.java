@@ -65,7 +65,9 @@ public enum Feature {
     /** Replicas journal and compare the outcomes of batches before they reveal them, if a pinned jar requires that. */
     CONFIRMED_OUTCOMES(Release.V0_7),
     /** If no active jar confirms outcomes, a change of a jar waits for a checkpoint, which earlier releases would not sign. */
-    JAR_CHANGE_CHECKPOINTS(Release.V0_8);
+    JAR_CHANGE_CHECKPOINTS(Release.V0_8),
+    /** The activation of a pinned jar can set a minimum price for its calls in the batch budget. */
+    MINIMUM_PRICE(Release.V0_8);
 
     private final Release release;
     private final String reportedName;

@@ -10,6 +10,7 @@ import io.pbft.protocol.wire.WireReader;
 import io.pbft.protocol.wire.WireWriter;
 import java.nio.charset.StandardCharsets;
 import java.util.List;
+import java.util.Optional;
 
 /**
  * A change of a service's pinned jar, in the form that administrators sign. It cannot take effect twice, because the
@@ -44,6 +45,16 @@ public record JarChange(Action.ChangeJar action, long validUntilMillis) {
             }
             return new Approved(new JarChange(action, in.i64("validUntilMillis")), Approvals.read(in));
         }
+
+        static Approved readWithPrice(WireReader in) {
+            Action.ChangeJar action = new Action.ChangeJar(
+                    JarVersion.read(in),
+                    in.digest("replaced"),
+                    Optional.of(WorkLimits.read(in)),
+                    in.bool("confirmsOutcomes"));
+            action = action.withMinSteps(in.u32("minSteps", JarRules.MIN_STEPS_MAX));
+            return new Approved(new JarChange(action, in.i64("validUntilMillis")), Approvals.read(in));
+        }
     }
 
     /** Signs this change with the given administrators' keys. */
@@ -59,7 +70,10 @@ public record JarChange(Action.ChangeJar action, long validUntilMillis) {
         action.next().put(out);
         out.digest(action.replaced());
         action.limits().ifPresent(limits -> limits.put(out));
-        if (!action.confirmsOutcomes()) {
+        if (action.minSteps() > 0) {
+            out.bool(action.confirmsOutcomes());
+            out.u32(action.minSteps());
+        } else if (!action.confirmsOutcomes()) {
             out.bool(false); // The signatures do not cover the operation's code.
         }
         out.i64(validUntilMillis);

@@ -194,6 +194,22 @@ class CharterTest {
     }
 
     @Test
+    void minimumPriceIsSigned() {
+        Action.ChangeJar plain = new Action.ChangeJar(new JarVersion("bank", 2, genesis.clusterId()), Digest.ZERO);
+        JarChange.Approved signed =
+                new JarChange(plain.withMinSteps(1), EXPIRY).approve(genesis.clusterId(), List.of(signer("a")));
+        for (Action.ChangeJar action :
+                List.of(plain.withMinSteps(2), plain.withMinSteps(1).withoutConfirmation())) {
+            Proposal proposal = new Proposal(Digest.ZERO, Digest.ZERO, -1, EXPIRY, List.of(action));
+            assertThat(Proposal.decode(proposal.encode())).isEqualTo(proposal);
+            JarChange.Approved altered = new JarChange.Approved(new JarChange(action, EXPIRY), signed.approvals());
+            AdminOperation operation = new AdminOperation.ChangeJar(altered);
+            assertThat(AdminOperation.decode(operation.encode())).isEqualTo(operation);
+            assertThat(altered.isSigned(genesis.clusterId(), SCHEME)).isFalse();
+        }
+    }
+
+    @Test
     void turningOffConfirmedOutcomesIsSigned() {
         Action.ChangeJar plain = new Action.ChangeJar(new JarVersion("bank", 2, genesis.clusterId()), Digest.ZERO)
                 .withLimits(WorkLimits.DEFAULT);

@@ -80,13 +80,20 @@ public final class JarChanges {
         }
     }
 
-    /** Returns the change unless it turns off confirmed outcomes too early, which replicas of release 0.6.0 cannot decode. */
+    /** Returns the change unless it has an option that the cluster's level lacks, which earlier releases cannot decode. */
     public static Action.ChangeJar requireSupported(Action.ChangeJar change, int level) {
         if (!change.confirmsOutcomes() && level < Feature.JAR_LEVELS.release().generation()) {
             throw new AdminException(
                     Reason.INVALID_REQUEST,
                     "cannot activate " + change.next().describe() + " with --no-confirm-outcomes, because the cluster"
                             + " lacks feature level 5. Omit the option, since this level confirms no outcomes");
+        }
+        if (change.minSteps() > 0 && level < Feature.MINIMUM_PRICE.release().generation()) {
+            throw new AdminException(
+                    Reason.INVALID_REQUEST,
+                    "cannot activate " + change.next().describe() + " with --min-steps, because the cluster lacks"
+                            + " feature level 6. Upgrade all replicas, and run"
+                            + " 'pbft upgrade activate --service pbft-features=6' first");
         }
         return change;
     }
