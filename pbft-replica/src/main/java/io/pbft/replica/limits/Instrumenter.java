@@ -1,5 +1,6 @@
 package io.pbft.replica.limits;
 
+import io.pbft.protocol.service.rules.JarBehavior;
 import java.util.ArrayList;
 import java.util.Collections;
 import java.util.HashMap;
@@ -40,6 +41,8 @@ public final class Instrumenter {
     private static final int LIBRARY_CALL_STEPS = 8;
     private static final int SLOW_CALL_STEPS = 200;
     private static final int CATCH_STEPS = 1_000;
+    private static final int SIGNATURE_STEPS = 10_000;
+    private static final int JDK_SIGNATURE_STEPS = 50_000;
     private static final int WAIT_STEPS = 1_000_000;
 
     // An interpreted frame grows with the method's variables, and a compiled one with its code.
@@ -55,6 +58,8 @@ public final class Instrumenter {
             Pattern.compile("(java/lang/String\\w*|java/util/Arrays|io/pbft/crypto/Bytes"
                     + "|io/pbft/protocol/service/\\w+|dynamic)\\.(?!view|wrap).*"
                     + "\\)(Ljava/lang/String;|Lio/pbft/crypto/Bytes;|\\[.*)|\\[.*\\.clone\\(.*");
+    private static final Pattern SIGNATURES = Pattern.compile("java/security/Signature\\.(sign|verify)\\(.*"
+            + "|io/pbft/crypto/((Ed25519|SignatureScheme)\\.(verify|publicKey|signer)|Signer\\.sign)\\(.*");
     private static final Pattern WAITS = Pattern.compile("java/.*\\.(sleep|wait|park|parkNanos|parkUntil)\\(.*");
     private static final Pattern APPENDS =
             Pattern.compile("(java/lang/StringBu\\w+\\.append|java/io/\\w+\\.write\\w*)\\((L[^;]+;|\\[B)\\).*"
@@ -63,6 +68,7 @@ public final class Instrumenter {
     private static final Pattern HANDLER = Pattern.compile("\\(.*Lio/pbft/(checkpoint|replica)/.*\\).*");
 
     private final MethodNode method;
+    private final int level;
     private final Predicate<String> isInJar;
     private final List<AbstractInsnNode> instructions = new ArrayList<>();
 
@@ -72,7 +78,8 @@ public final class Instrumenter {
     /** The index of the new local variable. */
     private final int local;
 
-    private Instrumenter(MethodNode method, Predicate<String> isInJar) {
+    private Instrumenter(MethodNode method, Predicate<String> isInJar, int level) {
+        this.level = level;
         this.method = method;
         this.isInJar = isInJar;
         this.local = method.maxLocals;
@@ -90,9 +97,10 @@ public final class Instrumenter {
      * unchanged if even those probes do not fit.
      *
      * @param isInJar tests whether the class with a binary name is loaded from the jar
+     * @param level the feature level of the jar's activation
      */
     public static byte[] instrument(
-            byte[] classFile, ClassLoader loader, Predicate<String> isInJar, AgreedCode agreed) {
+            byte[] classFile, ClassLoader loader, Predicate<String> isInJar, AgreedCode agreed, int level) {
         MeteredFrame.class.getModule().addExports(MeteredFrame.class.getPackageName(), loader.getUnnamedModule());
         Map<String, Integer> overflows = new HashMap<>();
         while (!overflows.containsValue(3)) {
@@ -101,7 +109,7 @@ public final class Instrumenter {
                     for (MethodNode method : type.methods) {
                         int count = overflows.getOrDefault(method.name + method.desc, 0);
                         if (method.instructions.size() > 0 && count < 2) {
-                            new Instrumenter(method, isInJar)
+                            new Instrumenter(method, isInJar, level)
                                     .insertProbes(count == 0, agreed.includes(type.name, method.name + method.desc));
                         }
                     }
@@ -232,6 +240,10 @@ public final class Instrumenter {
     private void chargeLibraryCall(AbstractInsnNode node, String callee) {
         int usual = SLOW.matcher(callee).matches() ? SLOW_CALL_STEPS : LIBRARY_CALL_STEPS;
         int steps = WAITS.matcher(callee).matches() ? WAIT_STEPS : usual;
+        if (JarBehavior.PRICED_SIGNATURES.appliesAt(level)
+                && SIGNATURES.matcher(callee).matches()) {
+            steps = callee.startsWith("java/") ? JDK_SIGNATURE_STEPS : SIGNATURE_STEPS;
+        }
         int library = LOGS.matcher(callee).matches() ? MeteredFrame.LOGGER : MeteredFrame.LIBRARY;
         int kind = callee.matches("io/pbft/replica/.*\\.(apply|query)\\(.*") ? MeteredFrame.LAYER : library;
         method.instructions.insertBefore(node, probe("call", "II", push(steps), push(kind)));

@@ -1,5 +1,6 @@
 package io.pbft.replica.service;
 
+import io.pbft.protocol.membership.FeatureLevel;
 import io.pbft.replica.environment.JarEnvironment;
 import io.pbft.replica.limits.AgreedCode;
 import io.pbft.replica.limits.Instrumenter;
@@ -30,7 +31,8 @@ final class ClassPathLoader extends ClassLoader {
         if (original == null) {
             throw new ClassNotFoundException(name);
         }
-        byte[] code = Instrumenter.instrument(original, this, owner -> !JarClassLoader.isSupplied(owner), agreedCode);
+        byte[] code = Instrumenter.instrument(
+                original, this, owner -> !JarClassLoader.isSupplied(owner), agreedCode, FeatureLevel.NEWEST);
         code = environment.apply(code, this);
         return defineClass(name, code, 0, code.length);
     }

@@ -7,6 +7,8 @@ package io.pbft.protocol.service.rules;
  * <p>Each behavior decides replicated results. To change one, add a constant with the level under development.
  */
 public enum JarBehavior {
+    /** Creating or verifying a signature costs steps in proportion to its time. */
+    PRICED_SIGNATURES(6),
     /** Formats and tables cost steps, which are counted apart from the steps of code. */
     METERED_DATA(5),
 
