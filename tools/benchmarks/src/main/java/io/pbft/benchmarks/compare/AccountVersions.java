@@ -118,6 +118,7 @@ public final class AccountVersions {
                     (view, name) -> Stream.of("_", "accounts")
                             .mapToLong(prefix -> view.scan(Bytes.utf8(prefix), Bytes.EMPTY, 1)
                                     .size()));
+            onQuery(Balance.class, (get, view) -> 0L);
         }
 
         @Override
