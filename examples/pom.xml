@@ -20,6 +20,7 @@
     <dependency><groupId>io.pbft</groupId><artifactId>pbft-client</artifactId></dependency>
     <dependency><groupId>io.pbft</groupId><artifactId>pbft-testing</artifactId><scope>test</scope></dependency>
     <dependency><groupId>io.pbft</groupId><artifactId>pbft-zookeeper</artifactId><scope>test</scope></dependency>
+    <dependency><groupId>org.bouncycastle</groupId><artifactId>bcprov-jdk18on</artifactId></dependency>
     <dependency><groupId>ch.qos.logback</groupId><artifactId>logback-classic</artifactId></dependency>
   </dependencies>
 </project>

@@ -181,6 +181,8 @@ class JarScanTest {
                 .isEmpty();
         assertThat(scan(classes, "io.pbft.examples.registry.Registry", code -> code))
                 .isEmpty();
+        assertThat(scan(classes, "io.pbft.examples.sale.SaleService", code -> code))
+                .isEmpty();
         assertThat(scan(classes, "io.pbft.examples.bank.BankReplica", code -> code))
                 .isNotEmpty();
     }

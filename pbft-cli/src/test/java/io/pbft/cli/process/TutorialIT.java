@@ -1,18 +1,28 @@
 package io.pbft.cli.process;
 
+import static java.nio.charset.StandardCharsets.ISO_8859_1;
 import static java.util.stream.Collectors.joining;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.ObjectMapper;
+import com.fasterxml.jackson.databind.node.ObjectNode;
 import io.pbft.cli.ClusterFixture;
 import io.pbft.cli.PbftProcess;
 import io.pbft.cli.TestJvm;
+import io.pbft.crypto.Bytes;
 import io.pbft.replica.server.net.FreePorts;
 import java.io.IOException;
+import java.io.InputStream;
+import java.net.URI;
+import java.net.http.HttpClient;
+import java.net.http.HttpRequest;
+import java.net.http.HttpResponse;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
+import java.util.Arrays;
+import java.util.Base64;
 import java.util.HashMap;
 import java.util.HashSet;
 import java.util.List;
@@ -20,6 +30,7 @@ import java.util.Map;
 import java.util.Set;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
+import java.util.stream.Stream;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
@@ -156,6 +167,92 @@ class TutorialIT {
                 build + "first.jar\nmkdir other\numask 077\nTZ=Asia/Tokyo TMPDIR=$PWD/other " + build + "second.jar\n",
                 temp.resolve("cluster"));
         assertThat(temp.resolve("first.jar")).hasSameBinaryContentAs(temp.resolve("second.jar"));
+    }
+
+    @Test
+    @Timeout(600)
+    @Tag("long")
+    void privateSaleLeavesItsTermsInNoFile(@TempDir Path temp) throws Exception {
+        String page = page("../how-to/keep-terms-private.md")
+                .replace("./pbft up ", "./pbft up --base-port " + ClusterFixture.reserveFourPorts() + " ");
+        Path dir = temp.resolve("cluster");
+        assertThat(followInCheckout(page, dir)).isEqualTo(2);
+
+        // The sealed terms also pass through a gateway, together with a plain text in the place of one ciphertext.
+        String gateway = "127.0.0.1:" + FreePorts.reserveOn("127.0.0.1", 1).get(0);
+        startServer("./pbft gateway --dir acme --listen " + gateway + "\n", dir, gateway);
+        Map<String, String> id = Map.of("organization", "acme", "name", "lot-7");
+        ObjectNode offer =
+                callSale(gateway, Map.of("type", "GetSale", "id", id)).withObject("/offer");
+        offer.put("type", "Offer").put("name", "planted-name");
+        Bytes unsealed = Bytes.utf8("A careless client has not sealed 9 t of tin at 27300 EUR.");
+        offer.withObject("/envelopes/delta").put("ciphertext", unsealed.toByteArray());
+        assertThat(callSale(gateway, Map.of("type", "Act", "user", "u17", "step", offer)))
+                .hasToString("{\"type\":\"Done\"}");
+        run("./pbft backup --strict --dir cedar sale.backup\n", dir);
+        stopServers();
+
+        Bytes salt = Bytes.copyOf(Files.readAllBytes(temp.resolve("deal.terms")), 0, 32);
+        assertThat(filesWith(salt, temp)).containsExactly("deal.terms");
+        assertThat(filesWith(Bytes.utf8("copper at 8150"), temp)).containsExactly("deal.terms");
+        for (String planted : List.of("planted-name", "tin at 27300")) {
+            String found = String.join("\n", filesWith(Bytes.utf8(planted), temp));
+            assertThat(found)
+                    .contains(
+                            "sale.backup",
+                            "acme/client-0/gateway/",
+                            "cedar/replica-2/ledger/",
+                            "cedar/replica-2/state");
+            assertThat(found).contains("replica-0/", "replica-1/", "replica-3/");
+        }
+
+        run("mv cedar/replica-2/ledger copy\nrm -r acme birch cedar delta deal.terms\n", dir);
+        String audit = " copy --genesis genesis.json --service sale-1.jar";
+        assertThat(run("./pbft ledger replay" + audit + "\n./pbft ledger show" + audit + " --table sales\n", dir))
+                .contains("lot-7", "u42", "planted-name");
+    }
+
+    private static JsonNode callSale(String gateway, Map<String, ?> operation) throws Exception {
+        HttpRequest request = HttpRequest.newBuilder(URI.create("http://" + gateway + "/v1/services/sale/operations"))
+                .headers("Content-Type", "application/json", "Idempotency-Key", "sale-" + operation.get("type"))
+                .POST(HttpRequest.BodyPublishers.ofString(JSON.writeValueAsString(operation)))
+                .build();
+        HttpResponse<String> response = HttpClient.newHttpClient().send(request, HttpResponse.BodyHandlers.ofString());
+        assertThat(response.statusCode()).as(response.body()).isEqualTo(200);
+        return JSON.readTree(response.body()).get("result");
+    }
+
+    /** Lists the files that contain the bytes literally, in hexadecimal, or in Base64 at any alignment. */
+    private static List<String> filesWith(Bytes wanted, Path root) throws IOException {
+        List<String> forms = new ArrayList<>(List.of(new String(wanted.toByteArray(), ISO_8859_1), wanted.toHex()));
+        for (int from = 0; from < 3; from++) {
+            Bytes groups = wanted.slice(from, from + (wanted.size() - from) / 3 * 3);
+            forms.add(Base64.getEncoder().encodeToString(groups.toByteArray()));
+        }
+        List<String> found = new ArrayList<>();
+        try (Stream<Path> files = Files.walk(root)) {
+            for (Path file : files.filter(Files::isRegularFile).toList()) {
+                if (forms.stream().anyMatch(withoutEmptyBlocks(file)::contains)) {
+                    found.add(root.relativize(file).toString());
+                }
+            }
+        }
+        return found;
+    }
+
+    /** Reads a file without its preallocated space, which can have hundreds of megabytes. */
+    private static String withoutEmptyBlocks(Path file) throws IOException {
+        StringBuilder content = new StringBuilder();
+        byte[] block = new byte[1 << 16];
+        byte[] empty = block.clone();
+        try (InputStream in = Files.newInputStream(file)) {
+            for (int size = in.read(block); size > 0; size = in.read(block)) {
+                if (!Arrays.equals(block, empty)) {
+                    content.append(new String(block, 0, size, ISO_8859_1));
+                }
+            }
+        }
+        return content.toString();
     }
 
     /** Follows a page that uses the examples and the jar of the checkout. */

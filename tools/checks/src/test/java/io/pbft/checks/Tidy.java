@@ -182,8 +182,8 @@ final class Tidy {
                     "\\borg\\.lmdbjava\\b[\\w.]*"),
             outside(
                     "bouncy-castle",
-                    "only the crypto and transport modules use Bouncy Castle",
-                    List.of("io.pbft.crypto", "io.pbft.transport"),
+                    "only the crypto and transport modules and the sale example use Bouncy Castle",
+                    List.of("io.pbft.crypto", "io.pbft.transport", "io.pbft.examples.sale"),
                     "\\borg\\.bouncycastle\\b[\\w.]*"),
             outside(
                     "picocli",

@@ -1,0 +1,249 @@
+package io.pbft.examples.sale;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import io.pbft.client.PbftClient;
+import io.pbft.client.Receipt;
+import io.pbft.client.service.TypedClient;
+import io.pbft.crypto.Bytes;
+import io.pbft.examples.registry.Registry;
+import io.pbft.examples.registry.RegistryApi;
+import io.pbft.protocol.Rights;
+import io.pbft.protocol.service.TypedOperation;
+import io.pbft.replica.service.PinnedJar;
+import io.pbft.testing.TestCluster;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Instant;
+import java.util.List;
+import java.util.Optional;
+import java.util.Set;
+import org.junit.jupiter.api.AfterAll;
+import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.TestInfo;
+import org.junit.jupiter.api.io.TempDir;
+
+/** Runs sales on real replicas of four organizations. {@code TutorialIT} searches the files of such a cluster for the terms. */
+class SaleTest implements SaleApi {
+    private static final Instant LATER = Instant.parse("9999-01-01T00:00:00Z");
+
+    @TempDir
+    static Path keys;
+
+    private static TestCluster cluster;
+    private static Member acme;
+    private static Member birch;
+    private static Member cedar;
+    private static Member delta;
+
+    private final SaltedTerms terms = SaltedTerms.of("40 t of copper at 8150 EUR");
+    private Id sale;
+
+    private record Member(PbftClient client, TypedClient service, SaleClient backend) {
+        static Member join(TestCluster cluster, String name) throws IOException {
+            PbftClient client = cluster.client(cluster.addClient(name, Rights.ALL));
+            SaleClient backend = new SaleClient(client, Files.createDirectories(keys.resolve(name)));
+            backend.publishKey();
+            return new Member(client, new TypedClient(client, SERVICE), backend);
+        }
+
+        void assertRejected(TypedOperation<?> operation, String code) {
+            assertThatThrownBy(() -> service.call(operation)).hasMessageContaining("[" + code + "]");
+        }
+
+        void assertRefused(String user, Step step, String code) {
+            assertThatThrownBy(() -> backend.act(user, step)).hasMessageContaining("[" + code + "]");
+        }
+    }
+
+    private static TestCluster startCluster() {
+        return TestCluster.ofJars(
+                        PinnedJar.ofClass(SERVICE, 1, SaleService.class), PinnedJar.of("registry", 1, Registry::new))
+                .withOrganizations("acme", "birch", "cedar", "delta")
+                .start();
+    }
+
+    @BeforeAll
+    static void start() throws IOException {
+        cluster = startCluster();
+        acme = Member.join(cluster, "acme");
+        birch = Member.join(cluster, "birch");
+        cedar = Member.join(cluster, "cedar");
+        delta = Member.join(cluster, "delta");
+        acme.service.call(new Register("seller", Set.of(Role.SELL), Optional.empty()));
+        cedar.service.call(new Register("trader", Set.of(Role.SELL, Role.BUY), Optional.empty()));
+    }
+
+    @AfterAll
+    static void stop() {
+        cluster.close();
+    }
+
+    @BeforeEach
+    void registerBuyer(TestInfo test) {
+        sale = new Id("acme", test.getDisplayName());
+        birch.backend.registerSigner("buyer", Role.BUY);
+    }
+
+    private Offer sealed() {
+        return acme.backend.seal(sale, terms, "birch", Optional.of("delta"));
+    }
+
+    private Act signedAcceptance(Instant expires) {
+        Step step = new Accept(sale, terms.commitment());
+        User user = birch.service.query(new GetUser("buyer"));
+        return new Act("buyer", step, Optional.of(birch.backend.sign(user, step, expires)));
+    }
+
+    @Test
+    void onlyThePartiesAndTheNamedAuditorReadTheTerms() {
+        acme.backend.act("seller", sealed());
+        Id unaudited = new Id("acme", "unaudited");
+        acme.backend.act("seller", acme.backend.seal(unaudited, terms, "birch", Optional.empty()));
+
+        assertThat(List.of(acme, birch, delta))
+                .map(member -> member.backend.read(sale))
+                .containsOnly(terms);
+        assertThatThrownBy(() -> cedar.backend.read(sale)).hasMessageContaining("not sealed to");
+        assertThatThrownBy(() -> delta.backend.read(unaudited)).hasMessageContaining("not sealed to");
+    }
+
+    @Test
+    void equalTermsHaveDifferentCommitments() {
+        assertThat(SaltedTerms.of(terms.terms()).commitment()).isNotEqualTo(terms.commitment());
+    }
+
+    @Test
+    void buyerDoesNotAcceptACiphertextThatDiffersFromItsCommitment() {
+        Bytes dearer = SaltedTerms.of("40 t of copper at 9999 EUR").commitment();
+        acme.backend.act("seller", new Offer(sale.name(), "birch", dearer, sealed().envelopes()));
+
+        assertThatThrownBy(() -> birch.backend.accept("buyer", sale)).hasMessageContaining("do not match");
+        birch.assertRefused("buyer", new Accept(sale, terms.commitment()), "OTHER_TERMS");
+        assertThat(birch.service.query(new GetSale(sale)).acceptedBy()).isEmpty();
+    }
+
+    @Test
+    void competitorCannotCopyAnOffer() {
+        cedar.backend.act("trader", sealed());
+
+        assertThatThrownBy(() -> birch.backend.read(new Id("cedar", sale.name())))
+                .hasMessageContaining("copied");
+    }
+
+    @Test
+    void rotatedKeyOpensOnlyEarlierSales(@TempDir Path newKeys) {
+        acme.backend.act("seller", sealed());
+        Id next = new Id("acme", "after the rotation");
+        Offer stale = acme.backend.seal(next, terms, "birch", Optional.empty());
+        SaleClient rotated = new SaleClient(birch.client, newKeys);
+        rotated.publishKey();
+        try {
+            acme.assertRefused("seller", stale, "STALE_KEY");
+            acme.backend.act("seller", acme.backend.seal(next, terms, "birch", Optional.empty()));
+        } finally {
+            birch.backend.publishKey();
+        }
+
+        assertThat(rotated.read(next)).isEqualTo(terms);
+        assertThat(birch.backend.read(sale)).isEqualTo(terms);
+        assertThatThrownBy(() -> birch.backend.read(next)).hasMessageContaining("not sealed to");
+    }
+
+    @Test
+    void signatureWorksOnce() {
+        acme.backend.act("seller", sealed());
+        Act act = signedAcceptance(LATER);
+
+        assertThat(birch.service.call(act)).isEqualTo(new Done());
+        birch.assertRejected(act, "REPLAYED");
+        birch.assertRefused("buyer", act.step(), "ALREADY_ACCEPTED");
+    }
+
+    @Test
+    void refusedStepCannotBeReplayedOnceItWouldSucceed() {
+        Act early = signedAcceptance(LATER);
+        assertThat(birch.service.call(early)).extracting("code").isEqualTo("NOT_FOUND");
+        acme.backend.act("seller", sealed());
+
+        birch.assertRejected(early, "REPLAYED");
+    }
+
+    @Test
+    void newRegistrationCancelsASignatureThatABundleRolledBack() {
+        Act act = signedAcceptance(LATER);
+        assertThatThrownBy(() -> birch.service.callAll(List.of(act, act))).hasMessageContaining("REPLAYED");
+        assertThat(birch.service.query(new GetUser("buyer")).nonce()).isZero();
+
+        birch.backend.registerSigner("buyer", Role.BUY);
+
+        birch.assertRejected(act, "BAD_SIGNATURE");
+    }
+
+    @Test
+    void signatureIsInvalidInADifferentCluster() throws IOException {
+        try (TestCluster other = startCluster()) {
+            Member sameKeys = Member.join(other, "birch");
+            sameKeys.backend.registerSigner("buyer", Role.BUY);
+
+            sameKeys.assertRejected(signedAcceptance(LATER), "BAD_SIGNATURE");
+        }
+    }
+
+    @Test
+    void userWithAKeyNeedsAnUnexpiredSignatureOfTheSameStep() {
+        Act act = signedAcceptance(LATER);
+        Step other = new Accept(new Id("acme", "other"), terms.commitment());
+
+        birch.assertRejected(new Act("buyer", act.step(), Optional.empty()), "UNSIGNED");
+        birch.assertRejected(new Act("buyer", other, act.signature()), "BAD_SIGNATURE");
+        birch.assertRejected(signedAcceptance(Instant.EPOCH), "EXPIRED");
+    }
+
+    @Test
+    void organizationCannotActAsTheUserOfADifferentOne() {
+        acme.backend.act("seller", sealed());
+        Act act = signedAcceptance(LATER);
+        User user = birch.service.query(new GetUser("buyer"));
+
+        cedar.assertRejected(act, "NOT_FOUND");
+        cedar.service.call(new Register("buyer", user.roles(), user.signingKey()));
+        cedar.assertRejected(act, "BAD_SIGNATURE");
+        cedar.service.call(new Register("buyer", user.roles(), Optional.empty()));
+        cedar.assertRefused("buyer", act.step(), "NOT_THE_BUYER");
+
+        assertThat(birch.service.call(act)).isEqualTo(new Done());
+    }
+
+    @Test
+    void eachStepNeedsItsRole() {
+        birch.assertRefused("buyer", sealed(), "NOT_ALLOWED");
+        acme.assertRefused("seller", new Accept(sale, terms.commitment()), "NOT_ALLOWED");
+    }
+
+    @Test
+    void receiptProvesOnlyTheAcceptedTerms() {
+        acme.backend.act("seller", sealed());
+        Receipt offered = acme.backend.receipt(sale);
+        birch.backend.accept("buyer", sale);
+        Receipt accepted = acme.backend.receipt(sale);
+        Receipt forged = new Receipt(
+                offered.clusterId(), offered.leaf(), offered.operation(), accepted.result(), offered.trees());
+        Receipt foreign = new TypedClient(acme.client, "registry")
+                .submit(new RegistryApi.Register("gold"))
+                .join()
+                .receipt()
+                .orElseThrow();
+        SaltedTerms amended = new SaltedTerms(terms.bytes().concat(Bytes.utf8(" per kg")));
+
+        assertThat(terms.verify(cluster.config(), accepted).acceptedBy()).contains("buyer");
+        assertThatThrownBy(() -> amended.verify(cluster.config(), accepted)).hasMessageContaining("do not match");
+        assertThatThrownBy(() -> terms.verify(cluster.config(), offered)).hasMessageContaining("not accepted");
+        assertThatThrownBy(() -> terms.verify(cluster.config(), forged)).hasMessageContaining("invalid");
+        assertThatThrownBy(() -> terms.verify(cluster.config(), foreign)).hasMessageContaining("different service");
+    }
+}
