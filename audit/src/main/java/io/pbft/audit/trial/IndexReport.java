@@ -27,6 +27,10 @@ public record IndexReport(JarVersion jar, List<IndexChange> changes) {
                     .put("unavailable", change.unavailable())
                     .put("keysOfVersion", change.keysOfVersion())
                     .put("summary", summary);
+            if (isStated(change) && change.unavailable() && mismatch.isEmpty()) {
+                report.warn(jar.service() + ": cannot check the statement about the index " + name
+                        + ". If an earlier version was still building it, repeat the trial with a later backup");
+            }
             mismatch.ifPresent(row -> report.fault(
                     "INDEX_KEYS",
                     jar.service() + ": the activation keeps the index " + name + ", but its key for the row " + row
@@ -52,7 +56,7 @@ public record IndexReport(JarVersion jar, List<IndexChange> changes) {
                 + (isFalse
                         ? ", which is false"
                         : change.unavailable()
-                                ? ", but the index needs a build anyway"
+                                ? ", which is unchecked, because this state needs a build anyway"
                                 : ", and no row contradicts that");
     }
 }

@@ -64,7 +64,7 @@ final class ProposalReview {
                 new ProposalReview(cluster, lastConfig, proposal.grantUse().isPresent());
         ReviewText text = review.text;
         text.title("Proposal", proposal.digest());
-        text.value("cluster", proposal.clusterId().toHex());
+        text.cluster(proposal.clusterId());
         text.value("charter", proposal.charterId().toHex());
         text.value("expires", Instant.ofEpochMilli(proposal.expiresMillis()).truncatedTo(ChronoUnit.SECONDS));
         text.value(

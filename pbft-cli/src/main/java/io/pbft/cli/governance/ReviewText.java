@@ -40,12 +40,18 @@ final class ReviewText {
     private final List<JarVersion> jars = new ArrayList<>();
     private final Set<String> risks = new LinkedHashSet<>();
     private String digestHex = "";
+    private String clusterHex = "";
     private int featureLevel = FeatureLevel.NEWEST;
 
     /** Adds the line that identifies the reviewed content. */
     void title(String label, Digest digest) {
         digestHex = digest.toHex();
         line(label + " " + digestHex);
+    }
+
+    void cluster(Digest id) {
+        clusterHex = id.toHex();
+        value("cluster", clusterHex);
     }
 
     boolean hasDigest(String hex) {
@@ -138,7 +144,11 @@ final class ReviewText {
             throw CliException.failed("cannot use " + file.get() + ", because it is not the trial of a jar that the"
                     + " document names. Run 'pbft service try --json' with that jar");
         }
-        warnings.remove("Warning: " + UNTRIED);
+        if (!trial.path("clusterId").asText().equals(clusterHex)) {
+            warn("The trial did not use the data of this cluster.");
+        } else if (jars.size() == 1 && trial.at("/services/0/indexes").isArray()) {
+            warnings.remove("Warning: " + UNTRIED);
+        }
         line("Trial at sequence number " + trial.path("seq").asLong());
         value("cluster", trial.path("clusterId").asText());
         trial.at("/services/0/indexes")

@@ -574,18 +574,27 @@ class OfflineCommandsTest {
     @Test
     void reviewListsTheIndexesAndFaultsOfATrial(@TempDir Path temp) throws Exception {
         JarVersion version = new JarVersion("shop", 2, Digest.of(new byte[1]));
-        Path change = mail(proposal(Duration.ofDays(1), new Action.ChangeJar(version, Digest.ZERO)));
+        Proposal proposal = proposal(Duration.ofDays(1), new Action.ChangeJar(version, Digest.ZERO));
+        Path change = mail(proposal);
+        String clusterHex = proposal.clusterId().toHex();
         Path trial = Files.writeString(
                 temp.resolve("trial.json"), """
-                {"sha256": "%s", "faults": [{"message": "a key has changed"}],
+                {"sha256": "%s", "clusterId": "%s", "faults": [{"message": "a key has changed"}],
                  "services": [{"indexes": [{"summary": "due is unavailable"}]}]}
-                """.formatted(version.digest().toHex()));
+                """.formatted(version.digest().toHex(), clusterHex));
         assertThat(orgs.run("acme", "proposal show", change)).contains("--trial");
         assertThat(orgs.run("acme", "proposal show", change, "--trial", trial))
                 .contains("due is unavailable", "The trial failed: a key has changed")
                 .doesNotContain("--trial");
         assertThat(orgs.fail("acme", "proposal show", genesis, "--trial", trial))
                 .contains("not the trial of a jar");
+
+        String complete = Files.readString(trial);
+        Files.writeString(trial, complete.replace(clusterHex, Digest.ZERO.toHex()));
+        assertThat(orgs.run("acme", "proposal show", change, "--trial", trial))
+                .contains("did not use the data of this cluster", "--trial");
+        Files.writeString(trial, complete.replace("indexes", "other"));
+        assertThat(orgs.run("acme", "proposal show", change, "--trial", trial)).contains("--trial");
     }
 
     @Test

@@ -20,6 +20,7 @@ import io.pbft.replica.table.IndexChange;
 import io.pbft.replica.table.TableProgress;
 import java.io.IOException;
 import java.nio.file.Path;
+import java.util.Arrays;
 import java.util.List;
 import java.util.Optional;
 import java.util.Random;
@@ -272,6 +273,47 @@ class TableChangesTest {
     }
 
     @Test
+    void uncheckedStatementDoesNotOutlastItsVersion() throws IOException {
+        String function = "n == 2099 ? 3 : n % 7";
+        start(6, 2_100);
+        activate("n % 7", function, "/*table*/", ".withIndexKeysOfVersion(1, A)");
+        Call reading = tryActivate("n % 7", function, "/*migration*/", "T.rowsBy(A, 3).list(state);");
+        assertThat(reading.result().content().toUtf8()).startsWith("[INDEX_BUILDING]");
+        activate("n % 7", function);
+        assertThat(query("a 3")).startsWith("[INDEX_BUILDING]");
+    }
+
+    @ParameterizedTest
+    @CsvSource({"-1, [INDEX_BUILDING]", "0, [3=3"})
+    void statementCountsAsCheckedOnlyIfNoRowFailed(int last, String answer) throws IOException {
+        start(6, 2_100);
+        put(2_099, last);
+        activate(stating(1, "r.n() % 7", "trap(o.n())"));
+        finish();
+        activate(stating(1, "r.n() % 7", "o.n() + 4"));
+        assertThat(query("a 3")).startsWith(answer);
+    }
+
+    @Test
+    void trialWarnsThatAnUnfinishedBuildLeavesAStatementUnchecked() throws IOException {
+        start(6, 2_100, "A, B)", "B)");
+        activate();
+        activate(stating(2, "r.n() % 7", "o.n() + 1"));
+        assertThat(finishAndReport()).contains("cannot check the statement about the index a");
+    }
+
+    @Test
+    void rowsThatPrecedeTheirTableAreIndexedAlthoughTheMigrationCreatesIt() throws IOException {
+        String raw = "state.put(T.rows(i).prefix(),"
+                + " io.pbft.protocol.service.Format.exactJson(Row.class).encode(row(i, i)))";
+        start(6, 2_100, "T.insert(state, row(i, i))", raw, "Tables.of(T)", "Tables.of()");
+        activate("/*migration*/", "T.put(state, row(0, 0));");
+        assertThat(query("a 3")).startsWith("[INDEX_BUILDING]");
+        finish();
+        assertComplete(7);
+    }
+
+    @Test
     void buildEndsAlthoughEachBatchAppendsMoreRowsThanAStepVisits() throws IOException {
         start(6, 2_100, "A, B)", "B)");
         activate();
@@ -303,9 +345,10 @@ class TableChangesTest {
         String[] edits = {
             "group(r.n())", "r.n() < 0 ? null : group(r.n())",
             "default ->", "case 'x' -> state.put(T.rows(n[0]).prefix(), Bytes.utf8(\"?\")); default ->",
-            "/*migration*/", "T.rowsBy(A, 3).list(state);"
+            "/*migration*/", "T.rowsBy(A, 3).list(state);",
+            "/*table*/", ".withIndexKeysOfVersion(1, A)"
         };
-        start(6, 2_100, edits);
+        start(6, 2_100, Arrays.copyOf(edits, 6));
         apply("x 3");
         put(3, -1);
         activate(edits);

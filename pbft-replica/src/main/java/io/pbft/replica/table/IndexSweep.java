@@ -36,7 +36,7 @@ record IndexSweep<V>(Table<?, V> table, State state) {
             if (!current.failed() && !current.value().equals(Optional.of(entry))) {
                 state.delete(entry);
                 // Without a statement, the likely cause is the replacement of an unreadable row.
-                if (table.statedVersion(index) > 0
+                if (state.get(layout.statementOf(index.name)).isPresent()
                         && row.isPresent()
                         && current.value().isEmpty()) {
                     layout.recordMismatch(state, index.name, key);

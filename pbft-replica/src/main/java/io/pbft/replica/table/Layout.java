@@ -115,6 +115,18 @@ final class Layout {
         return sweeps().concat(path(index));
     }
 
+    /** Returns the key that exists if the last activation kept an index only because of a statement. */
+    Bytes statementOf(String index) {
+        return path(CHECKS, table, "stated", index);
+    }
+
+    /** Until a pass has checked such a statement on every row, the stored digest proves nothing about the entries. */
+    boolean hasUncheckedStatement(StateView view, String index) {
+        return JarBehavior.SWEPT_INDEXES.applies()
+                && view.get(statementOf(index)).isPresent()
+                && (!isVerified(view) || Scan.any(view, failuresOf("")));
+    }
+
     Bytes initialType(int rowVersion) {
         return path(CHECKS, table, "type", Integer.toString(rowVersion));
     }
@@ -216,7 +228,12 @@ final class Layout {
         if (stored.equals(Optional.of(declared))) {
             return;
         }
-        List<String> before = stored.orElse(declared);
+        // Rows that precede their table have no index entries. An operation may lack the permission to look for them.
+        boolean hasRawRows = stored.isEmpty()
+                && JarBehavior.WATCHED_INDEX_ENTRIES.applies()
+                && isMigrating()
+                && Scan.any(state, rows);
+        List<String> before = stored.orElse(hasRawRows ? declared.subList(0, 1) : declared);
         Stream.concat(before.stream(), declared.stream())
                 .filter(index -> before.contains(index) != declared.contains(index))
                 .forEach(index -> startBuild(state, index.substring(0, index.indexOf('='))));

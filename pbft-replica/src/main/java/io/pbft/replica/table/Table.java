@@ -324,7 +324,8 @@ public final class Table<K, V> {
             if (view instanceof State state) {
                 state.put(layout.codeOf(index.name), CHECKED);
             }
-        } else if (!stored.equals(CHECKED) && !stored.equals(digest(index))) {
+        } else if (!stored.equals(CHECKED)
+                && (!stored.equals(digest(index)) || layout.hasUncheckedStatement(view, index.name))) {
             throw layout.building(view, index);
         }
     }

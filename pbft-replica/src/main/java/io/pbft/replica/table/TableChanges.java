@@ -11,6 +11,7 @@ import io.pbft.replica.limits.MeteredState;
 import io.pbft.replica.limits.WorkBudget;
 import io.pbft.replica.limits.WorkMeter;
 import java.util.ArrayDeque;
+import java.util.ArrayList;
 import java.util.Deque;
 import java.util.List;
 import java.util.Objects;
@@ -187,14 +188,19 @@ public final class TableChanges {
         } else {
             table.checkConversion(state);
         }
+        List<Bytes> statements = new ArrayList<>();
         for (Index<?> index : table.indexes) {
-            if (!keepsKeys(state, table, index, serviceVersion)) {
+            boolean isChanged = !hasSameCode(state, table, index) || layout.hasUncheckedStatement(state, index.name);
+            if (isStated(table, index, serviceVersion) && isChanged) {
+                statements.add(layout.statementOf(index.name));
+            } else if (isChanged) {
                 layout.startBuild(state, index.name);
             }
         }
         if (JarBehavior.SWEPT_INDEXES.applies()) {
             new Scan(state, Layout.path(Layout.CHECKS, layout.table), Bytes.EMPTY)
                     .forEachRemaining(old -> state.delete(old.key()));
+            statements.forEach(key -> state.put(key, Bytes.EMPTY));
         }
         if (JarBehavior.TABLE_BACKLOG.applies()) {
             new Backlog(state, layout.table).open();
@@ -205,17 +211,19 @@ public final class TableChanges {
     }
 
     /** A statement covers only one activation, so that a forgotten one cannot hide a later change. */
-    private static boolean keepsKeys(StateView view, Table<?, ?> table, Index<?> index, int version) {
+    private static boolean isStated(Table<?, ?> table, Index<?> index, int version) {
         int stated = table.statedVersion(index);
         if (stated >= version) {
             throw new IllegalStateException("the index " + index.name + " of the table " + table.layout.table
                     + " names version " + stated + ", but the jar has version " + version
                     + ". Pass the version that the jar replaces to withIndexKeysOfVersion");
         }
+        return stated > 0 && stated == version - 1;
+    }
+
+    private static boolean hasSameCode(StateView view, Table<?, ?> table, Index<?> index) {
         Bytes digest = table.digest(index);
-        return (stated > 0 && stated == version - 1)
-                || (!digest.isEmpty()
-                        && view.get(table.layout.codeOf(index.name)).equals(Optional.of(digest)));
+        return !digest.isEmpty() && view.get(table.layout.codeOf(index.name)).equals(Optional.of(digest));
     }
 
     /** Returns the versions that rows may have. */
