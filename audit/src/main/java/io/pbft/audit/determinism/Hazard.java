@@ -16,7 +16,7 @@ enum Hazard {
             "java/lang/System\\.(currentTimeMillis|nanoTime)\\(",
             "java/time/.*\\.(now|dateNow)\\((Ljava/time/ZoneId;)?\\)",
             "java/time/(Clock|InstantSource)\\.(system|tick[A-Z])",
-            "java/util/(Date|GregorianCalendar)\\.<init>\\(\\)",
+            "java/util/(Date|GregorianCalendar)\\.<init>\\((\\)|Ljava/util/TimeZone)",
             "java/util/Calendar\\.getInstance\\(",
             "com/google/common/base/Stopwatch\\.create",
             "kotlin/time/TimeSource\\$Monotonic\\."),
@@ -51,6 +51,7 @@ enum Hazard {
             "java/net/(\\w*Socket\\.<init>|URL\\.open|InetAddress\\.get(All)?(ByName|LocalHost)|http/HttpClient\\.)",
             "java/sql/DriverManager\\.",
             "java/lang/System\\.(getenv|getPropert|load|in:)",
+            "java/lang/(Boolean|Integer|Long)\\.get\\1\\(",
             "java/lang/Runtime\\.(exec|\\w+Memory|availableProcessors|version)",
             "java/lang/(ProcessBuilder\\.start|ProcessHandle\\.)",
             "kotlin/io/FilesKt\\."),
@@ -62,16 +63,23 @@ enum Hazard {
             "java/nio/file/FileSystems\\.newFileSystem\\("),
     LOCALE(
             "uses the default locale. Pass Locale.ROOT",
-            "java/text/\\w+\\.getCompactNumberInstance\\(\\)",
+            "java/text/(\\w+\\.getCompactNumber|ListFormat\\.get)Instance\\(\\)",
+            "java/text/SimpleDateFormat\\.<init>\\(.*DateFormatSymbols",
+            "java/util/Locale\\.setDefault|java/time/format/DecimalStyle\\.ofDefaultLocale",
             "java/text/(Simple)?DateFormat\\.getInstance\\(|java/text/SimpleDateFormat\\.<init>\\(\\)",
             "java/time/format/DateTimeFormatter\\.ofLocalizedPattern",
-            "java/util/(Locale|TimeZone)\\.getDisplay\\w+\\(\\)",
+            "java/util/(Locale|TimeZone)\\.getDisplay\\w+\\((ZI)?\\)",
             "java/util/ResourceBundle\\.getBundle\\(Ljava/lang/String;\\)"),
     TIME_ZONE(
             "uses the default time zone. Pass ZoneOffset.UTC",
-            "java/util/Date\\.(toString|[gs]et(Year|Month|Da|Hours|Minutes)|<init>\\(I)",
+            "java/(util/Date|sql/(Date|Time|Timestamp))\\."
+                    + "(to(Locale)?String|parse|[gs]et(Year|Month|Da|Hours|Minutes|Timezone)|<init>\\([IL])",
+            "java/util/(TimeZone\\.setDefault|Calendar\\$Builder\\.<init>)",
             "java/util/GregorianCalendar\\.<init>\\((I|Ljava/util/Locale)",
-            "java/sql/(Date|Time|Timestamp)\\.(valueOf|toLocal|toString)"),
+            "java/sql/(Date|Time|Timestamp)\\.(valueOf|toLocal)"),
+    DATE(
+            "creates a value whose text uses the default time zone. Do not print it directly, or use Instant",
+            "java/(util/Date|sql/(Date|Time|Timestamp))\\.(<init>|from)\\("),
     CHARSET("uses the default charset. Pass StandardCharsets.UTF_8"),
     MATH("can differ between JDKs and CPUs. Use StrictMath"),
     ORDER(
@@ -100,7 +108,7 @@ enum Hazard {
     boolean isRisk() {
         return switch (this) {
             case CLOCK, RANDOMNESS, THREAD, IO, LOCALE, TIME_ZONE, CHARSET -> true;
-            case CLASS_PATH, MATH, ORDER, LOG_LEVEL -> false;
+            case CLASS_PATH, DATE, MATH, ORDER, LOG_LEVEL -> false;
         };
     }
 

@@ -46,6 +46,7 @@ class FixedEnvironmentTest {
             """
             String.format("%.2f%n%%n", 1.5).replace((char) 10, '/') => 1.50/%n
             logged() => 2 true false
+            decode(Names.class, "{'ids':[2,1],'names':{'2':0,'1':0}}") => Names[ids=[2, 1], names={2=0, 1=0}]
             "I".toLowerCase() + "%,d".formatted(1000) => i1,000
             Optional.of("i").map(String::toUpperCase).get() + Optional.empty().orElseGet("I"::toLowerCase) => Ii
             new DecimalFormat("0.0").format(2) + DecimalFormat.getInstance().format(.5) => 2.00.5
@@ -68,6 +69,11 @@ class FixedEnvironmentTest {
             Stream.of(1, 1).collect(toMap(n -> n, n -> n)) => java.lang.IllegalStateException
             new HashMap<Integer, Integer>() {{ put(3, 0); super.clear(); super.put(2, 0); put(1, 0); }} => {2=0, 1=0}
             io.pbft.protocol.service.Format.json(Tags.class).encode(new Tags(Set.of(2, 1))).toUtf8() => {"ids":[1,2]}
+            copied("{'rights':['F','A','E','B','D','C']}") => {"rights":["F","A","E","B","D","C"]}
+            String.format("%s%%t %tR %<d %2$-3TH|%tH", "$", 60_000L, new Date(0)) => $%t 00:01 60000 00 |00
+            new Formatter().format((Locale) null, "%tH %tH %tH", 0L, java.time.LocalTime.NOON, null) => 00 12 null
+            String.format("%tH %tH", 0L) => java.util.MissingFormatArgumentException
+            ownLineEnding() => ;
             new ArrayList<>(Set.copyOf(IntStream.range(0, 999).boxed().toList())).size() => 999
             """.lines().map(line -> line.split(" => ", 2)).toList();
 
@@ -78,6 +84,23 @@ class FixedEnvironmentTest {
 
     private static final String MEMBERS = """
             public record Tags(Set<Integer> ids) {}
+            public record Names(Set<Integer> ids, HashMap<Integer, Integer> names) {}
+            public record Role(Set<Right> rights) {}
+            public enum Right { A, B, C, D, E, F }
+            static <T> T decode(Class<T> type, String json) {
+                return io.pbft.protocol.service.Format.json(type).decode(Bytes.utf8(json.replace((char) 39, '"')));
+            }
+            static String copied(String json) {
+                Role copy = new Role(new HashSet<>(decode(Role.class, json).rights()));
+                return io.pbft.protocol.service.Format.json(Role.class).encode(copy).toUtf8();
+            }
+            static Object ownLineEnding() {
+                var text = new java.io.StringWriter();
+                try (java.io.BufferedWriter out = new java.io.BufferedWriter(text) {
+                    public void newLine() { text.write(";"); }
+                }) { out.newLine(); } catch (java.io.IOException e) { return e; }
+                return text;
+            }
             static String logged() {
                 var log = org.slf4j.LoggerFactory.getLogger("shop");
                 int[] calls = {0};
@@ -94,6 +117,7 @@ class FixedEnvironmentTest {
 
     private static final int FORMAT = 0;
     private static final int LOGGING = 1;
+    private static final int DECODING = 2;
 
     private static Path file;
 
@@ -165,6 +189,7 @@ class FixedEnvironmentTest {
         ActivationTrial replica = activatedAt(5);
         assertThat(text(replica, FORMAT)).startsWith("1,50");
         assertThat(text(replica, LOGGING)).isEqualTo("0 false false");
+        assertThat(text(replica, DECODING)).isEqualTo("Names[ids=[1, 2], names={1=0, 2=0}]");
     }
 
     @Test
@@ -212,9 +237,9 @@ class FixedEnvironmentTest {
         assertThat(JarScan.warnings(file, 5).toString()).contains("String.format", "Math.pow", "Set.of has");
         assertThat(JarScan.warnings(file, 6))
                 .filteredOn(warning -> !warning.contains("batch budget") && !warning.contains("overrides migrate"))
-                .singleElement()
-                .asString()
-                .contains("Calendar.getInstance reads the clock");
+                .satisfiesExactly(
+                        first -> assertThat(first).contains("Calendar.getInstance reads the clock"),
+                        second -> assertThat(second).contains("new Date creates a value"));
     }
 
     public record Price() implements Query<String> {}

@@ -13,15 +13,19 @@ import java.text.SimpleDateFormat;
 import java.time.ZoneId;
 import java.time.format.DateTimeFormatter;
 import java.util.Calendar;
+import java.util.Date;
 import java.util.Formatter;
 import java.util.Locale;
 import java.util.Scanner;
 import java.util.TimeZone;
+import java.util.regex.Matcher;
 import java.util.regex.Pattern;
+import org.jspecify.annotations.Nullable;
 
 /** The locale, time zone, charset and line separator of a jar. Only rewritten classes call these methods. */
 public final class FixedDefaults {
-    private static final Pattern SPECIFIER = Pattern.compile("%[^a-zA-Z%]*+.");
+    private static final Pattern SPECIFIER =
+            Pattern.compile("%(?<position>\\d{1,9}\\$|)(?<conversion>[^a-zA-Z%]*+(?<time>[tT])?.)");
 
     private FixedDefaults() {}
 
@@ -97,11 +101,15 @@ public final class FixedDefaults {
     }
 
     public static String format(Locale locale, String pattern, Object[] values) {
-        return String.format(locale, withNewlines(pattern), values);
+        return String.format(locale, resolve(locale, pattern, values), values);
     }
 
     public static Formatter format(Formatter out, String pattern, Object[] values) {
-        return out.format(withNewlines(pattern), values);
+        return format(out, out.locale(), pattern, values);
+    }
+
+    public static Formatter format(Formatter out, Locale locale, String pattern, Object[] values) {
+        return out.format(locale, resolve(locale, pattern, values), values);
     }
 
     public static PrintStream format(PrintStream out, String pattern, Object[] values) {
@@ -109,7 +117,7 @@ public final class FixedDefaults {
     }
 
     public static PrintStream format(PrintStream out, Locale locale, String pattern, Object[] values) {
-        return out.format(locale, withNewlines(pattern), values);
+        return out.format(locale, resolve(locale, pattern, values), values);
     }
 
     public static PrintWriter format(PrintWriter out, String pattern, Object[] values) {
@@ -117,11 +125,15 @@ public final class FixedDefaults {
     }
 
     public static PrintWriter format(PrintWriter out, Locale locale, String pattern, Object[] values) {
-        return out.format(locale, withNewlines(pattern), values);
+        return out.format(locale, resolve(locale, pattern, values), values);
     }
 
     public static void println(BufferedWriter out) throws IOException {
-        out.write('\n');
+        if (out.getClass() == BufferedWriter.class) {
+            out.write('\n');
+        } else {
+            out.newLine();
+        }
     }
 
     public static void println(PrintWriter out) {
@@ -145,9 +157,32 @@ public final class FixedDefaults {
         }
     }
 
-    private static String withNewlines(String pattern) {
-        return pattern.contains("%n")
-                ? SPECIFIER.matcher(pattern).replaceAll(found -> found.group().equals("%n") ? "\n" : "$0")
-                : pattern;
+    /** Replaces the specifiers for which the JDK would read the line separator or the time zone with their text. */
+    @SuppressWarnings("JavaUtilDate")
+    private static String resolve(@Nullable Locale locale, String pattern, Object @Nullable [] values) {
+        StringBuilder resolved = new StringBuilder();
+        Matcher found = SPECIFIER.matcher(pattern);
+        int next = 0;
+        int index = -1;
+        while (found.find()) {
+            String position = found.group("position");
+            String conversion = found.group("conversion");
+            if (found.group().equals("%n")) {
+                found.appendReplacement(resolved, "\n");
+            } else if (conversion.contains("<")) {
+                position = "<";
+            } else if (!conversion.endsWith("%")) {
+                index = position.isEmpty() ? next++ : Integer.parseInt(position.replace("$", "")) - 1;
+            }
+            Object value = values != null && index >= 0 && index < values.length ? values[index] : null;
+            if (found.group("time") != null && (value instanceof Long || value instanceof Date)) {
+                Calendar time = Calendar.getInstance(timeZone(), locale == null ? Locale.US : locale);
+                time.setTime(value instanceof Long millis ? new Date(millis) : (Date) value);
+                String text = String.format(locale, "%" + conversion.replace("<", ""), time);
+                // The specifier %.0b prints nothing but consumes the argument, so later specifiers keep theirs.
+                found.appendReplacement(resolved, Matcher.quoteReplacement(text + "%" + position + ".0b"));
+            }
+        }
+        return found.appendTail(resolved).toString();
     }
 }

@@ -94,6 +94,7 @@ final class JsonFormat<T> implements Format<T> {
                 .disable(MapperFeature.ALLOW_COERCION_OF_SCALARS)
                 .enable(SerializationFeature.ORDER_MAP_ENTRIES_BY_KEYS)
                 .addModule(new SimpleModule("pbft-metered").setDeserializerModifier(new MeteredContainers()))
+                .addModule(HashTableInstantiator.module())
                 .addModule(JsonDeserializers.module());
     }
 
