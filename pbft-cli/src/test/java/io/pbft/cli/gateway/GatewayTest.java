@@ -55,7 +55,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
-import org.junit.jupiter.params.provider.ValueSource;
+import org.junit.jupiter.params.provider.CsvSource;
 
 /** Runs the gateway and {@code pbft call} in this JVM, against one cluster. */
 @Tag("slow")
@@ -470,13 +470,16 @@ class GatewayTest {
     }
 
     @ParameterizedTest
-    @ValueSource(strings = {"SUSPENDED_BY_REPAIR", "INDEX_BUILDING"})
-    void temporaryRejectionReleasesItsKey(String code) {
+    @CsvSource({"SUSPENDED_BY_REPAIR, 503, 4", "INDEX_BUILDING, 422, 1"})
+    void temporaryRejectionReleasesItsKey(String code, int status, int exit) {
         String name = '"' + code + '"';
         try (KeyedOperations keys = new KeyedOperations(cluster.client(), FIRST_CLUSTER, data, PATIENT, 10, () -> 0)) {
             Answer answer = keys.submit(List.of(name), counted(name)).join();
-            assertThat(answer.kind().status).isEqualTo(503);
+            assertThat(answer.kind().status).isEqualTo(status);
             assertThat(answer.code()).contains(code);
+            assertThat(CommandRun.of("call", "--dir", cluster.shop, "--service=count", name)
+                            .exit())
+                    .isEqualTo(exit);
             keys.client().call(counted("end " + code));
         }
         assertRetriesExecuteOnce(data, List.of(name));

@@ -15,7 +15,6 @@ import io.pbft.protocol.service.Rejection;
 import io.pbft.protocol.service.TypedOperations;
 import io.pbft.support.text.Json;
 import java.util.Optional;
-import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 
 /**
@@ -25,9 +24,6 @@ import java.util.concurrent.CompletableFuture;
  * @param reply the result and its position, if the operation was executed or its failure has a receipt
  */
 public record Answer(Kind kind, String error, Optional<Reply> reply) {
-    private static final Set<String> TEMPORARY_CODES =
-            Set.of(ServiceCondition.SUSPENDED_CODE, ServiceCondition.BUILDING_CODE);
-
     public enum Kind {
         EXECUTED("executed", 200),
         /** The service refused the operation, which changed nothing. */
@@ -93,8 +89,8 @@ public record Answer(Kind kind, String error, Optional<Reply> reply) {
         String message = String.valueOf(failure.getMessage());
         if (failure instanceof OperationFailedException failed) {
             Answer answer = failed.receipt().map(Answer::of).orElseGet(() -> new Answer(Kind.FAILED, message));
-            // The operation has changed nothing and can succeed later, so the caller may repeat it with the same key.
-            return failed.code().filter(TEMPORARY_CODES::contains).isPresent()
+            // A suspended service has not seen the operation, so the caller may repeat it with the same key.
+            return failed.code().equals(Optional.of(ServiceCondition.SUSPENDED_CODE))
                     ? new Answer(Kind.REJECTED, answer.error, answer.reply)
                     : answer;
         }
@@ -107,6 +103,11 @@ public record Answer(Kind kind, String error, Optional<Reply> reply) {
 
     public Optional<String> code() {
         return kind == Kind.FAILED || kind == Kind.REJECTED ? Rejection.codeOf(error) : Optional.empty();
+    }
+
+    /** Returns whether the operation has changed nothing and can succeed later, so that its idempotency key stays unused. */
+    boolean isRetryable() {
+        return kind == Kind.REJECTED || code().equals(Optional.of(ServiceCondition.BUILDING_CODE));
     }
 
     public Optional<Receipt> receipt() {

@@ -411,7 +411,7 @@ public final class KeyedOperations implements AutoCloseable {
         }
         Answer answer =
                 outcome.kind() == Answer.Kind.TIMED_OUT ? new Answer(Answer.Kind.LOST, outcome.error()) : outcome;
-        if (answer.kind() != Answer.Kind.REJECTED) {
+        if (!answer.isRetryable()) {
             outcomes.put(entry.key, log.append(new Stored(entry.operation, answer).encode(entry.key)));
         } else if (entry.sentIn != null) {
             log.append(keyRecord(RELEASED, entry.key, entry.operation).toBytes());
