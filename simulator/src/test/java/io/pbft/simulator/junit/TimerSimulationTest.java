@@ -35,6 +35,12 @@ class TimerSimulationTest {
     }
 
     @Test
+    @Tag("slow")
+    void heldTimersKeepTheirOrderWithoutAViewChange() {
+        assertThat(HeldTimerScenario.firstViolation(1)).isEmpty();
+    }
+
+    @Test
     void timersSurviveAnEraChange() {
         run("--administrators 1 --replace-replica 0@300");
     }

@@ -17,6 +17,7 @@ import io.pbft.simulator.SwarmGenerator;
 import io.pbft.simulator.attack.AttackPlan;
 import io.pbft.simulator.attack.AttackRun;
 import io.pbft.simulator.check.ViolationCollector;
+import io.pbft.simulator.junit.HeldTimerScenario;
 import io.pbft.simulator.junit.RolloutScenario;
 import io.pbft.simulator.junit.TimerScenario;
 import io.pbft.simulator.world.Topology;
@@ -46,6 +47,7 @@ public final class BugSearch implements LongFunction<String> {
     private final boolean exclusion;
     private final boolean jarChange;
     private final boolean pause;
+    private final boolean hold;
     private final AttackPlan attack;
     private final int attackSeconds;
     private final Pattern aim;
@@ -60,7 +62,7 @@ public final class BugSearch implements LongFunction<String> {
      *     {@code work} selects {@link BatchBudgetScenario},
      *     {@code repair} selects {@link RepairScenario}, {@code outcomes} selects {@link OutcomeScenario},
      *     {@code exclusion} selects {@link ConfirmationDelay}, {@code jar-change} selects {@link JarChangeScenario},
-     *     {@code pause} selects {@link PauseScenario}, and
+     *     {@code pause} selects {@link PauseScenario}, {@code hold} selects {@link HeldTimerScenario}, and
      *     {@code attack} runs the {@link AttackPlan} after it, for the seconds after that or ten minutes
      * @param aim a regular expression; runs whose command line does not match it are skipped
      */
@@ -78,6 +80,7 @@ public final class BugSearch implements LongFunction<String> {
         exclusion = words.remove("exclusion");
         jarChange = words.remove("jar-change");
         pause = words.remove("pause");
+        hold = words.remove("hold");
         if ((rollout || timers) && !words.contains("--organizations")) {
             // A campaign does not vary the level of a user's service either.
             words.addAll(List.of("--feature-level", Integer.toString(FeatureLevel.NEWEST)));
@@ -115,6 +118,9 @@ public final class BugSearch implements LongFunction<String> {
         }
         if (exclusion) {
             return ConfirmationDelay.firstViolation(seed);
+        }
+        if (hold) {
+            return HeldTimerScenario.firstViolation(seed);
         }
         if (pause) {
             return PauseScenario.firstViolation(seed);
