@@ -117,7 +117,7 @@ public final class ServiceTrial {
                 reportQueries(
                         jar.pinned().isPresent() ? finishUpgrade(first, compared, pauseMillisMax) : first.answers());
                 if (jar.pinned().isPresent()) {
-                    fireWaitingTimers();
+                    fireWaitingTimers(compared);
                 }
             }
         } catch (MissingJarError | StorageFailure notTheJar) {
@@ -309,7 +309,12 @@ public final class ServiceTrial {
         report.line("  handler", count.handler() + ": " + count.crashes() + " of " + count.calls() + " calls crashed");
     }
 
-    private void fireWaitingTimers() throws IOException {
+    private void fireWaitingTimers(boolean compared) throws IOException {
+        if (!compared) {
+            // A timer may have stopped the other JVMs, and this one cannot interrupt it.
+            report.warn(build.name() + ": the waiting timers are unchecked until the comparison of JVMs passes");
+            return;
+        }
         WaitingTimers timers = new WaitingTimers();
         try (StateCopy copy = new StateCopy(directory)) {
             ActivationTrial trial = new ActivationTrial(cluster, copy.store(), jar.newMachine(cluster));

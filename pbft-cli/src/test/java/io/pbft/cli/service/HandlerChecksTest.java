@@ -154,6 +154,9 @@ class HandlerChecksTest {
                 .contains(
                         "command Hold\",\"calls\":200,\"crashes\":0",
                         "waiting timer Expire\",\"calls\":500,\"crashes\":1");
+
+        assertThat(attempt(0, ExitingService.class, "backup").path("warnings").toString())
+                .contains("JVM exited with 3", "waiting timers are unchecked");
     }
 
     private JsonNode attempt(int exit, Class<?> provider, String backup) throws IOException {
