@@ -129,8 +129,7 @@ public final class SaleClient implements SaleApi {
             case "register-signer/2" -> registerSigner(args.get(0), Role.valueOf(args.get(1)));
             case "offer/3", "offer/4" -> {
                 Id sale = new Id(service.query(new GetUser(args.get(0))).id().organization(), args.get(1));
-                SaltedTerms terms =
-                        SaltedTerms.of(Bytes.wrap(System.in.readAllBytes()).toUtf8());
+                SaltedTerms terms = SaltedTerms.of(Bytes.wrap(System.in.readAllBytes()));
                 Optional<String> auditor = args.stream().skip(3).findFirst();
                 act(args.get(0), seal(sale, terms, args.get(2), auditor));
             }

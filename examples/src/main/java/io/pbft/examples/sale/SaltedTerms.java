@@ -15,10 +15,14 @@ record SaltedTerms(Bytes bytes) {
     private static final int SALT_BYTES = 32;
 
     /** Draws the salt in the client, because every member can compute the randomness of the replicas. */
-    static SaltedTerms of(String terms) {
+    static SaltedTerms of(Bytes terms) {
+        if (!Bytes.utf8(terms.toUtf8()).equals(terms)) {
+            throw new IllegalArgumentException(
+                    "Cannot seal the terms, because they are not UTF-8. Save them as UTF-8.");
+        }
         byte[] salt = new byte[SALT_BYTES];
         new SecureRandom().nextBytes(salt);
-        return new SaltedTerms(Bytes.wrap(salt).concat(Bytes.utf8(terms)));
+        return new SaltedTerms(Bytes.wrap(salt).concat(terms));
     }
 
     String terms() {

@@ -14,6 +14,7 @@ import io.pbft.protocol.service.TypedOperation;
 import io.pbft.replica.service.PinnedJar;
 import io.pbft.testing.TestCluster;
 import java.io.IOException;
+import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Instant;
@@ -40,7 +41,7 @@ class SaleTest implements SaleApi {
     private static Member cedar;
     private static Member delta;
 
-    private final SaltedTerms terms = SaltedTerms.of("40 t of copper at 8150 EUR");
+    private final SaltedTerms terms = SaltedTerms.of(Bytes.utf8("40 t of copper at 8150 EUR"));
     private Id sale;
 
     private record Member(PbftClient client, TypedClient service, SaleClient backend) {
@@ -114,12 +115,12 @@ class SaleTest implements SaleApi {
 
     @Test
     void equalTermsHaveDifferentCommitments() {
-        assertThat(SaltedTerms.of(terms.terms()).commitment()).isNotEqualTo(terms.commitment());
+        assertThat(SaltedTerms.of(Bytes.utf8(terms.terms())).commitment()).isNotEqualTo(terms.commitment());
     }
 
     @Test
     void buyerDoesNotAcceptACiphertextThatDiffersFromItsCommitment() {
-        Bytes dearer = SaltedTerms.of("40 t of copper at 9999 EUR").commitment();
+        Bytes dearer = SaltedTerms.of(Bytes.utf8("40 t of copper at 9999 EUR")).commitment();
         acme.backend.act("seller", new Offer(sale.name(), "birch", dearer, sealed().envelopes()));
 
         assertThatThrownBy(() -> birch.backend.accept("buyer", sale)).hasMessageContaining("do not match");
@@ -217,6 +218,13 @@ class SaleTest implements SaleApi {
         cedar.assertRefused("buyer", act.step(), "NOT_THE_BUYER");
 
         assertThat(birch.service.call(act)).isEqualTo(new Done());
+    }
+
+    @Test
+    void termsInADifferentEncodingAreRejected() {
+        Bytes pounds = Bytes.wrap("£8150".getBytes(StandardCharsets.ISO_8859_1));
+
+        assertThatThrownBy(() -> SaltedTerms.of(pounds)).hasMessageContaining("not UTF-8");
     }
 
     @Test
