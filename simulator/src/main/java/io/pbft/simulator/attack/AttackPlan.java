@@ -4,6 +4,7 @@ import io.pbft.simulator.OptionError;
 import io.pbft.simulator.world.SplitMix64;
 import java.util.Arrays;
 import java.util.EnumMap;
+import java.util.List;
 import java.util.Locale;
 import java.util.Map;
 import java.util.stream.Collectors;
@@ -59,9 +60,9 @@ public final class AttackPlan {
         /** If 1, colluding clients repeat the same requests, which are beyond their window. */
         REJECTED(1, 0, 0, 1),
         /** The milliseconds that a correct replica needs for a batch with an operation of the first colluding client. */
-        COST(60_000, 0, 0, 0, 30, 300, 2_000),
+        COST(60_000, 0),
         /** The percentage by which replica 0 needs longer for such a batch. */
-        SLOWER(1_000, 0, 50, 190);
+        SLOWER(1_000, 0);
 
         private final int max;
 
@@ -110,6 +111,15 @@ public final class AttackPlan {
         plan.values.put(Parameter.BURST_INTERVAL, 20);
         long boundMillis = AttackRun.LAN_BOUND_MILLIS + plan.loadMillis(0);
         plan.values.put(Parameter.HOLD, (int) Math.min(3_800, boundMillis * (seed % 4 == 0 ? 2 : 4) / 5));
+        return plan.limitLoad();
+    }
+
+    /** Returns a random plan with an expensive client. No other plan has one, because it raises the bound to many seconds. */
+    static AttackPlan generateCostly(long seed) {
+        AttackPlan plan = generate(seed);
+        plan.values.merge(Parameter.CLIENTS, 1, Math::max);
+        plan.values.put(Parameter.COST, List.of(30, 300, 2_000).get(Math.floorMod(seed, 3)));
+        plan.values.put(Parameter.SLOWER, List.of(0, 50, 190).get(Math.floorMod(seed / 3, 3)));
         return plan.limitLoad();
     }
 

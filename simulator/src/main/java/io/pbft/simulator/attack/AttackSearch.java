@@ -13,6 +13,7 @@ public final class AttackSearch {
     /**
      * Runs a short trial for each seed, and returns the plan that made the most writes late. The first third of the seeds
      * generate random plans, the second third vary only the load, and the remaining ones vary the worst plan so far.
+     * Every fourth seed adds a trial with an expensive client. Its bound is weak, so it is chosen only if it fails.
      */
     public static AttackPlan findWorst(long firstSeed, int seedCount, Topology topology, Consumer<AttackRun> progress) {
         AttackRun worst = AttackRun.of(AttackPlan.generate(firstSeed), topology, TRIAL_SECONDS);
@@ -27,6 +28,13 @@ public final class AttackSearch {
             AttackRun run = AttackRun.of(plan, topology, TRIAL_SECONDS);
             progress.accept(run);
             if (run.isWorseThan(worst)) {
+                worst = run;
+            }
+        }
+        for (int i = 0; i < seedCount / 4; i++) {
+            AttackRun run = AttackRun.of(AttackPlan.generateCostly(firstSeed + i), topology, TRIAL_SECONDS);
+            progress.accept(run);
+            if (!run.passed() && run.isWorseThan(worst)) {
                 worst = run;
             }
         }

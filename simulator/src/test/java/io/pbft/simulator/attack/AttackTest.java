@@ -150,4 +150,13 @@ class AttackTest {
         assertThat(run.highestView()).isEqualTo(1);
         assertThat(run.maxMillis()).isLessThan(10_000);
     }
+
+    @Test
+    void onlyTheAdditionalPlansHaveAnExpensiveClient() {
+        for (long seed = 0; seed < 100; seed++) {
+            AttackPlan plan = AttackPlan.generate(seed);
+            assertThat(List.of(plan, plan.mutate(seed))).allMatch(strict -> strict.costMillis(0) == 0);
+            assertThat(AttackPlan.generateCostly(seed).toString()).contains("clients=", "cost=");
+        }
+    }
 }
