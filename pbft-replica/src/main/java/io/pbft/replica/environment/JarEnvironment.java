@@ -9,12 +9,9 @@ import java.util.Optional;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import java.util.stream.Stream;
-import org.objectweb.asm.Handle;
 import org.objectweb.asm.Opcodes;
-import org.objectweb.asm.Type;
 import org.objectweb.asm.tree.AbstractInsnNode;
 import org.objectweb.asm.tree.ClassNode;
-import org.objectweb.asm.tree.InvokeDynamicInsnNode;
 import org.objectweb.asm.tree.MethodInsnNode;
 import org.objectweb.asm.tree.MethodNode;
 import org.objectweb.asm.tree.TypeInsnNode;
@@ -103,12 +100,8 @@ public final class JarEnvironment {
                     created.desc = linked.getOrDefault(created.desc, created.desc);
                 } else if (node instanceof MethodInsnNode call) {
                     find(type, call.owner + "." + call.name + call.desc).ifPresent(found -> calls.apply(found, call));
-                } else if (node instanceof InvokeDynamicInsnNode lambda
-                        && lambda.bsm.getOwner().equals("java/lang/invoke/LambdaMetafactory")
-                        && lambda.bsmArgs[1] instanceof Handle target
-                        && find(type, target.getOwner() + "." + target.getName() + target.getDesc())
-                                .isPresent()) {
-                    lambda.bsmArgs[1] = addBridge(type, target, Type.getArgumentTypes(lambda.desc));
+                } else {
+                    ClassRewriter.expandReference(type, node, member -> find(type, member).isPresent());
                 }
             }
         }
@@ -116,33 +109,5 @@ public final class JarEnvironment {
 
     private Optional<Substitution> find(ClassNode type, String member) {
         return Substitution.of(member).filter(found -> fixes(found.topic(), type.name));
-    }
-
-    /** Turns a method reference into a static method with an ordinary call. */
-    private static Handle addBridge(ClassNode type, Handle target, Type[] captured) {
-        int access = Opcodes.ACC_PRIVATE | Opcodes.ACC_STATIC | Opcodes.ACC_SYNTHETIC;
-        MethodNode bridge = new MethodNode(access, "pbft$" + type.methods.size(), target.getDesc(), null, null);
-        Type owner = Type.getObjectType(target.getOwner());
-        int opcode = Opcodes.INVOKESTATIC;
-        if (target.getTag() == Opcodes.H_NEWINVOKESPECIAL) {
-            opcode = Opcodes.INVOKESPECIAL;
-            bridge.desc = bridge.desc.replace(")V", ")" + owner);
-            bridge.visitTypeInsn(Opcodes.NEW, target.getOwner());
-            bridge.visitInsn(Opcodes.DUP);
-        } else if (target.getTag() != Opcodes.H_INVOKESTATIC) {
-            opcode = Opcodes.INVOKEVIRTUAL;
-            // The type of a captured argument must match exactly.
-            bridge.desc = bridge.desc.replace("(", "(" + (captured.length > 0 ? captured[0] : owner));
-        }
-        for (Type parameter : Type.getArgumentTypes(bridge.desc)) {
-            bridge.visitVarInsn(parameter.getOpcode(Opcodes.ILOAD), bridge.maxLocals);
-            bridge.maxLocals += parameter.getSize();
-        }
-        bridge.visitMethodInsn(opcode, target.getOwner(), target.getName(), target.getDesc(), target.isInterface());
-        bridge.visitInsn(Type.getReturnType(bridge.desc).getOpcode(Opcodes.IRETURN));
-        bridge.maxStack = bridge.maxLocals + 2;
-        type.methods.add(bridge);
-        boolean isInterface = (type.access & Opcodes.ACC_INTERFACE) != 0;
-        return new Handle(Opcodes.H_INVOKESTATIC, type.name, bridge.name, bridge.desc, isInterface);
     }
 }

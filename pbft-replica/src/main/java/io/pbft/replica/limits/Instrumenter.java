@@ -106,6 +106,10 @@ public final class Instrumenter {
         while (!overflows.containsValue(3)) {
             try {
                 return ClassRewriter.rewrite(classFile, type -> {
+                    for (MethodNode method : List.copyOf(type.methods)) {
+                        method.instructions.forEach(
+                                node -> ClassRewriter.expandReference(type, node, callee -> isSignature(callee, level)));
+                    }
                     for (MethodNode method : type.methods) {
                         int count = overflows.getOrDefault(method.name + method.desc, 0);
                         if (method.instructions.size() > 0 && count < 2) {
@@ -237,11 +241,14 @@ public final class Instrumenter {
         method.maxLocals = Math.max(method.maxLocals, local + array.dims);
     }
 
+    private static boolean isSignature(String callee, int level) {
+        return JarBehavior.PRICED_SIGNATURES.appliesAt(level) && SIGNATURES.matcher(callee).matches();
+    }
+
     private void chargeLibraryCall(AbstractInsnNode node, String callee) {
         int usual = SLOW.matcher(callee).matches() ? SLOW_CALL_STEPS : LIBRARY_CALL_STEPS;
         int steps = WAITS.matcher(callee).matches() ? WAIT_STEPS : usual;
-        if (JarBehavior.PRICED_SIGNATURES.appliesAt(level)
-                && SIGNATURES.matcher(callee).matches()) {
+        if (isSignature(callee, level)) {
             steps = callee.startsWith("java/") ? JDK_SIGNATURE_STEPS : SIGNATURE_STEPS;
         }
         int library = LOGS.matcher(callee).matches() ? MeteredFrame.LOGGER : MeteredFrame.LIBRARY;

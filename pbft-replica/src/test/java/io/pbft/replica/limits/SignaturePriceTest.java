@@ -12,6 +12,7 @@ import java.security.GeneralSecurityException;
 import java.security.KeyPair;
 import java.security.KeyPairGenerator;
 import java.security.Signature;
+import java.util.Optional;
 import java.util.function.BooleanSupplier;
 import org.junit.jupiter.api.Test;
 
@@ -22,6 +23,14 @@ class SignaturePriceTest {
             Ed25519 scheme = new Ed25519();
             Signer signer = scheme.signer(Bytes.wrap(new byte[32]));
             return scheme.verify(signer.publicKey(), new byte[0], signer.sign(new byte[0]));
+        }
+    }
+
+    public static final class WithReferences implements BooleanSupplier {
+        @Override
+        public boolean getAsBoolean() {
+            Signer signer = Optional.of(Bytes.wrap(new byte[32])).map(new Ed25519()::signer).orElseThrow();
+            return Optional.of(new byte[0]).map(signer::sign).isPresent();
         }
     }
 
@@ -66,5 +75,11 @@ class SignaturePriceTest {
     void signaturesHaveTheirOwnPriceFromLevel6() throws Exception {
         assertThat(steps(WithPbft.class, 6) - steps(WithPbft.class, 5)).isEqualTo(3 * (10_000 - 8));
         assertThat(steps(WithJdk.class, 6) - steps(WithJdk.class, 5)).isEqualTo(2 * (50_000 - 200));
+    }
+
+    @Test
+    void methodReferencesPayThePriceToo() throws Exception {
+        assertThat(steps(WithReferences.class, 5)).isLessThan(200);
+        assertThat(steps(WithReferences.class, 6)).isBetween(20_000L, 20_200L);
     }
 }
