@@ -32,8 +32,8 @@ import io.pbft.protocol.check.RangeCheck;
  * @param viewChangeTimeoutMaxMillis the upper bound of the doubled view change timeout. Raise it on slow links
  * @param statusIntervalMillis the interval at which replicas report their progress to each other. Raise it to reduce
  *     idle traffic
- * @param clockSkewMillis the maximum difference between a batch's proposed time and a backup's clock. Raise it only if
- *     clocks cannot be synchronized, or if messages take that long
+ * @param clockSkewMillis the maximum difference between a batch's proposed time and a backup's clock, except after long
+ *     batches. Raise it only if clocks cannot be synchronized, or if messages take that long
  * @param sessionWindow the maximum number of outstanding operations in one client session. Lower it to bound memory
  *     with many untrusted clients
  * @param sessionsPerClient the number of sessions that replicas retain for one client key. Raise it if processes that

@@ -12,6 +12,8 @@ import io.pbft.protocol.message.client.Request;
 import java.util.List;
 import java.util.stream.IntStream;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 
 /** Tests how cores order deferred requests and pace their clients. Each request has its own batch. */
 class DeferredRequestsTest {
@@ -218,5 +220,46 @@ class DeferredRequestsTest {
                         .filter(letter -> CoreHarness.carries(letter, Prepare.class))
                         .map(CoreHarness.Envelope::from))
                 .containsOnly(NodeId.replica(2));
+    }
+
+    @Test
+    void startOfAJarAddsToTheGraceOfItsActivation() {
+        write(1);
+        for (int millis : new int[] {1_000, 900}) {
+            world.nodes.forEach(node -> world.step(node.id, new Input.LongExecution(1, millis)));
+        }
+        world.node(0).up = false;
+        write(2);
+        world.tick(world.ticks(3_700));
+        assertFirstView();
+    }
+
+    @ParameterizedTest
+    @CsvSource({"100, 1", "4000, 0"})
+    void closedConnectionIsExcusedOnlyIfTheBatchesCanHaveClosedIt(int millis, int view) {
+        for (int seq = 1; seq <= 3; seq++) {
+            write(seq);
+            Input timed = new Input.LongExecution(seq, millis);
+            world.nodes.forEach(node -> world.step(node.id, timed));
+        }
+        world.crash(0);
+        IntStream.of(1, 2, 3).forEach(id -> world.step(id, new Input.ConnectionChanged(0, false)));
+        write(4);
+        world.tick(world.ticks(2 * world.parameters.disconnectedTimeoutMillis()));
+        assertThat(world.node(1).report().view()).isEqualTo(view);
+    }
+
+    @Test
+    void graceExpiresDuringAViewChange() {
+        world.link = letter -> !CoreHarness.carries(letter, ViewChange.class);
+        world.crash(0);
+        write(1);
+        world.tick(world.ticks(1_000));
+        IntStream.of(1, 2, 3).forEach(id -> world.step(id, new Input.LongExecution(0, 5_000)));
+        world.tick(world.ticks(10_000));
+        long view = world.node(2).report().view();
+        world.link = letter -> !CoreHarness.carries(letter, Prepare.class);
+        world.tick(world.ticks(9_000));
+        assertThat(world.node(2).report().view()).isGreaterThan(view);
     }
 }

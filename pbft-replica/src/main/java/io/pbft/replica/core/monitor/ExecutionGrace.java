@@ -13,6 +13,9 @@ final class ExecutionGrace {
     /** Covers a peer that needs up to three times as long. */
     private static final int FACTOR = 2;
 
+    /** A shorter execution cannot make the transport close a connection for missing keep-alives. */
+    private static final long DISCONNECTING_MILLIS = 5_000;
+
     private final ReplicaState state;
     private final TreeMap<Long, Long> remainingTicksBySeq = new TreeMap<>();
     private final TreeMap<Long, Long> millisBySeq = new TreeMap<>();
@@ -25,8 +28,8 @@ final class ExecutionGrace {
 
     void onLongExecution(long seq, long millis) {
         dropFinishedBatches();
-        remainingTicksBySeq.put(seq, FACTOR * millis / state.parameters.tickMillis());
-        millisBySeq.put(seq, millis);
+        remainingTicksBySeq.merge(seq, FACTOR * millis / state.parameters.tickMillis(), Long::sum);
+        millisBySeq.merge(seq, millis, Long::sum);
         lastExecutionTick = state.currentTick();
     }
 
@@ -39,7 +42,11 @@ final class ExecutionGrace {
         } else if (oldest.getValue() > 1) {
             remainingTicksBySeq.put(oldest.getKey(), oldest.getValue() - 1);
         }
-        isActive = oldest != null && !hasSkippedRequest.getAsBoolean();
+        isActive = oldest != null && !hasSkippedRequest.getAsBoolean() && !isPrimaryGone();
+    }
+
+    private boolean isPrimaryGone() {
+        return !state.connections.isOpen(state.primary()) && clockLagMillis() < DISCONNECTING_MILLIS;
     }
 
     /** A correct primary has finished a batch before it proposes a whole pipeline beyond it. */

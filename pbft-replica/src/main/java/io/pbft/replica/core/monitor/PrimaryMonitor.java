@@ -89,10 +89,15 @@ public final class PrimaryMonitor {
         clocks.setExcusedLagMillis(slowPrimary.grace.clockLagMillis());
     }
 
+    /** Runs in every status, so that a replica does not save a grace for a later view. */
+    public void tickGrace() {
+        slowPrimary.tickGrace();
+        clocks.setExcusedLagMillis(slowPrimary.grace.clockLagMillis());
+    }
+
     /** Advances one tick in the normal case. Returns the reason to leave the view, or null to stay. */
     public @Nullable String tick() {
         slowPrimary.tick();
-        clocks.setExcusedLagMillis(slowPrimary.grace.clockLagMillis());
         if (isMonitoringBackup() && complaints.areEnoughForViewChange()) {
             return Complaints.VIEW_CHANGE_REASON;
         }

@@ -96,10 +96,13 @@ public final class SlowPrimaryDetector {
         forwarded.onProposed(seq, batch, unsettled);
     }
 
+    void tickGrace() {
+        grace.tick(forwarded::hasSkippedRequest);
+    }
+
     /** Advances one tick in the normal case. */
     void tick() {
         allowance.tick();
-        grace.tick(forwarded::hasSkippedRequest);
         if (seqsWithTurn.removeIf(seq -> seq <= state.lastExecuted())) {
             state.progress.recordProgress();
         }

@@ -448,6 +448,7 @@ public final class ViewChanger {
 
     public void tick(Effects out) {
         loneViewChanges.tick(out);
+        primaryMonitor.tickGrace();
         switch (state.status()) {
             case NORMAL -> checkPrimary(out);
             case VIEW_CHANGE -> checkNewViewTimeout(out);

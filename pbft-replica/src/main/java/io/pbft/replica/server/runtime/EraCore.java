@@ -167,7 +167,11 @@ final class EraCore {
     private void readConditions(StateStore store) {
         if (driver.featureLevel() >= Feature.JAR_LEVELS.release().generation()
                 && driver.transferReport().isEmpty()) {
-            context.services.refresh(store, driver.jars(), driver.jarRules(), System::nanoTime);
+            long millis = context.services.refresh(store, driver.jars(), driver.jarRules(), System::nanoTime);
+            if (millis >= Input.LongExecution.MILLIS_MIN) {
+                // After an activation, the primary starts the same jar (rule: execution grace).
+                driver.handle(new Input.LongExecution(driver.executedSeq(), millis));
+            }
         }
     }
 

@@ -73,11 +73,14 @@ public final class ServiceReporter {
     /**
      * Finds the active jars that do not start, and reads the conditions. The two tasks are paced separately, so that the
      * slow start of a jar does not delay later conditions. It runs on the core's thread.
+     *
+     * @return the milliseconds that the jars took to start
      */
-    public void refresh(
+    public long refresh(
             StateStore store, List<JarVersion> pinned, Map<String, JarRules> rules, LongSupplier nanoClock) {
-        jarStarts.runIfDue(nanoClock, () -> machine.pinnedServices().ifPresent(jars -> jars.preload(pinned, rules)));
+        long nanos = jarStarts.runIfDue(nanoClock, () -> machine.pinnedServices().ifPresent(jars -> jars.preload(pinned, rules)));
         conditionReads.runIfDue(nanoClock, () -> readConditions(store, pinned));
+        return nanos / 1_000_000;
     }
 
     /** Limits a recurring task to 5% of its thread's time, unless that needs a longer pause than allowed. Not thread-safe. */
@@ -90,14 +93,17 @@ public final class ServiceReporter {
             this.pauseNanosMax = pauseNanosMax;
         }
 
-        void runIfDue(LongSupplier nanoClock, Runnable task) {
+        /** Returns the nanoseconds that the task took. */
+        long runIfDue(LongSupplier nanoClock, Runnable task) {
             long now = nanoClock.getAsLong();
             if (periodNanos == 0 || now - startedNanos >= periodNanos) {
                 task.run();
                 startedNanos = now;
                 long elapsed = nanoClock.getAsLong() - now;
                 periodNanos = elapsed + Math.min(19 * elapsed, pauseNanosMax);
+                return elapsed;
             }
+            return 0;
         }
     }
 

@@ -75,12 +75,12 @@ class ServiceReporterTest {
                 Services.of(new KvStateMachine()).withJars(JarStore.of().add(slow))));
         MemoryStateStore store = new MemoryStateStore(new MemoryStateStore.Disk());
         List<JarVersion> pinned = List.of(slow.version());
-        reporter.refresh(store, pinned, Map.of(), nanos::get);
+        assertThat(reporter.refresh(store, pinned, Map.of(), nanos::get)).isEqualTo(8_000);
 
         store.state()
                 .put(Service.prefix("slow").concat(Bytes.utf8("_work#rows#")), Bytes.fromHex("430000000000000007"));
         nanos.addAndGet(SECONDS.toNanos(1));
-        reporter.refresh(store, pinned, Map.of(), nanos::get);
+        assertThat(reporter.refresh(store, pinned, Map.of(), nanos::get)).isZero();
         assertThat(reporter.report(pinned, Map.of(), FeatureLevel.NEWEST).conditions())
                 .hasSize(1);
         assertThat(starts).hasValue(1);
