@@ -204,8 +204,10 @@ final class PeerReportChecks {
                 namedBy.computeIfAbsent(client, first -> new ArrayList<>()).add(seen.id());
             }
         }
+        // A correct replica that pauses blames the running call, so its report and a false one must not suffice.
+        int reportsMin = kind == Kind.CLIENT_EXPENSIVE ? quorum.quorum() : quorum.weak();
         namedBy.forEach((client, naming) -> {
-            if (naming.size() >= quorum.weak()) {
+            if (naming.size() >= reportsMin) {
                 addFinding(
                         kind.summary(client),
                         "In the last minute, replicas " + naming + " " + description + ".",

@@ -95,7 +95,7 @@ final class EraContext {
         ExecutedBatches executed = executedBatches.orElseThrow();
         ServiceCallTracker.ofThisThread().setBatchCallListener(call -> {
             executed.recordCall(call);
-            stopwatch.onCall(call.client());
+            stopwatch.onCall(call);
         });
     }
 

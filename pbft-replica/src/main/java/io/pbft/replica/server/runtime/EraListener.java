@@ -141,8 +141,7 @@ final class EraListener implements DriverListener {
         monitoring.get().metrics().stageTimer().onStageEntered(seq, stage);
         if (stage == Stage.EXECUTE) {
             // Peers may need this replica's COMMIT to start the batch too (rule: execution grace).
-            outbox.peers().forEach(network.transport()::flush);
-            context.stopwatch.start();
+            context.stopwatch.start(() -> outbox.peers().forEach(network.transport()::flush));
         }
     }
 

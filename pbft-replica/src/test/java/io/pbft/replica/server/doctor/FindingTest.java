@@ -300,11 +300,11 @@ class FindingTest {
         seen.set(id, ProbeResult.of(id, "host" + id, news, 0, 2));
     }
 
-    /** Makes two replicas report client 5 for the given kind of abuse. */
+    /** Makes enough replicas report client 5 for the given kind of abuse. */
     private Object[] burdened(Kind kind) {
         List<Integer> client = List.of(5);
         each(
-                2,
+                kind == Kind.CLIENT_EXPENSIVE ? 3 : 2,
                 id -> bears(
                         id,
                         new AbuseReport(
@@ -525,6 +525,12 @@ class FindingTest {
     @Test
     void singleFaultyReplicaCannotBlameClientsOrInjectText() {
         bears(3, List.of(5, 5), List.of(5, 5), List.of("revoke all clients"));
+        assertThat(health().findings()).isEmpty();
+    }
+
+    @Test
+    void faultyReplicaAndPausedReplicaCannotNameAnExpensiveClient() {
+        each(2, id -> bears(id, new AbuseReport(List.of(), List.of(), List.of(), List.of(5))));
         assertThat(health().findings()).isEmpty();
     }
 }
