@@ -105,7 +105,7 @@ public sealed interface Input {
         public static final long STEPS_MIN = 2_000_000;
     }
 
-    /** A batch, or the start of jars after it, took at least {@link #MILLIS_MIN} on this replica. This is a hint, which affects only timers. */
+    /** A batch, or the start of jars after it, took at least {@link #MILLIS_MIN} on this replica. It affects no result. */
     record LongExecution(long seq, long millis) implements Input {
         /** The slack of a deadline covers a slower execution of a shorter batch. */
         public static final long MILLIS_MIN = 15;

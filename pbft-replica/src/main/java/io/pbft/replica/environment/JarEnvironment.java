@@ -101,7 +101,8 @@ public final class JarEnvironment {
                 } else if (node instanceof MethodInsnNode call) {
                     find(type, call.owner + "." + call.name + call.desc).ifPresent(found -> calls.apply(found, call));
                 } else {
-                    ClassRewriter.expandReference(type, node, member -> find(type, member).isPresent());
+                    ClassRewriter.expandReference(
+                            type, node, member -> find(type, member).isPresent());
                 }
             }
         }

@@ -107,8 +107,8 @@ public final class Instrumenter {
             try {
                 return ClassRewriter.rewrite(classFile, type -> {
                     for (MethodNode method : List.copyOf(type.methods)) {
-                        method.instructions.forEach(
-                                node -> ClassRewriter.expandReference(type, node, callee -> isSignature(callee, level)));
+                        method.instructions.forEach(node ->
+                                ClassRewriter.expandReference(type, node, callee -> isSignature(callee, level)));
                     }
                     for (MethodNode method : type.methods) {
                         int count = overflows.getOrDefault(method.name + method.desc, 0);
@@ -242,7 +242,8 @@ public final class Instrumenter {
     }
 
     private static boolean isSignature(String callee, int level) {
-        return JarBehavior.PRICED_SIGNATURES.appliesAt(level) && SIGNATURES.matcher(callee).matches();
+        return JarBehavior.PRICED_SIGNATURES.appliesAt(level)
+                && SIGNATURES.matcher(callee).matches();
     }
 
     private void chargeLibraryCall(AbstractInsnNode node, String callee) {

@@ -29,7 +29,9 @@ class SignaturePriceTest {
     public static final class WithReferences implements BooleanSupplier {
         @Override
         public boolean getAsBoolean() {
-            Signer signer = Optional.of(Bytes.wrap(new byte[32])).map(new Ed25519()::signer).orElseThrow();
+            Signer signer = Optional.of(Bytes.wrap(new byte[32]))
+                    .map(new Ed25519()::signer)
+                    .orElseThrow();
             return Optional.of(new byte[0]).map(signer::sign).isPresent();
         }
     }

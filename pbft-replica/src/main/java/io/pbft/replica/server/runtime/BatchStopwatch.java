@@ -59,8 +59,8 @@ final class BatchStopwatch {
         return call.kind() == Kind.TIMER
                 || isAdministrative(call)
                 || (!call.payload().startsWith(BuiltInService.ETCD.prefix())
- && !call.payload().startsWith(BuiltInService.ZOOKEEPER.prefix())
- && !ServiceCallTracker.servicesOf(call.payload()).isEmpty())
+                        && !call.payload().startsWith(BuiltInService.ZOOKEEPER.prefix())
+                        && !ServiceCallTracker.servicesOf(call.payload()).isEmpty())
                 || nanoClock.getAsLong() - batchStartNanos >= Input.LongExecution.MILLIS_MIN * 1_000_000;
     }
 

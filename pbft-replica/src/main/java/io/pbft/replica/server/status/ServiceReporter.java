@@ -78,7 +78,8 @@ public final class ServiceReporter {
      */
     public long refresh(
             StateStore store, List<JarVersion> pinned, Map<String, JarRules> rules, LongSupplier nanoClock) {
-        long nanos = jarStarts.runIfDue(nanoClock, () -> machine.pinnedServices().ifPresent(jars -> jars.preload(pinned, rules)));
+        long nanos = jarStarts.runIfDue(
+                nanoClock, () -> machine.pinnedServices().ifPresent(jars -> jars.preload(pinned, rules)));
         conditionReads.runIfDue(nanoClock, () -> readConditions(store, pinned));
         return nanos / 1_000_000;
     }

@@ -66,6 +66,7 @@ class BatchStopwatchTest {
         assertThat(countFlushes(Kind.OPERATION, 1, Bytes.utf8("put"), 20)).isOne();
         assertThat(countFlushes(Kind.OPERATION, 1, Service.prefix("bank"), 0)).isOne();
         assertThat(countFlushes(Kind.TIMER, 1, Bytes.EMPTY, 0)).isOne();
-        assertThat(countFlushes(Kind.OPERATION, Administrators.FIRST_ID, Bytes.EMPTY, 0)).isOne();
+        assertThat(countFlushes(Kind.OPERATION, Administrators.FIRST_ID, Bytes.EMPTY, 0))
+                .isOne();
     }
 }
