@@ -26,6 +26,9 @@ public final class ClockEstimator {
     /** The number of readings kept per clock. The median is used, because a message may be delayed. */
     private static final int READINGS_MAX = 5;
 
+    /** Bounds how far a faulty primary can backdate operations with the help of an expensive client. */
+    private static final long EXCUSED_SKEWS_MAX = 3;
+
     private final ReplicaState state;
 
     /** The latest readings of how far each replica's clock was ahead of the local clock, in milliseconds. */
@@ -159,7 +162,7 @@ public final class ClockEstimator {
 
     /** Accepts older timestamps after a long batch (rule: execution grace). */
     public void setExcusedLagMillis(long millis) {
-        excusedLagMillis = millis;
+        excusedLagMillis = Math.min(millis, EXCUSED_SKEWS_MAX * state.parameters.clockSkewMillis());
     }
 
     /** Returns the incorrect clocks with their offsets, or an empty list until a quorum of clocks is known. */

@@ -170,6 +170,18 @@ class ClockEstimatorTest {
     }
 
     @Test
+    void longBatchesExcuseALagOfAtMostFourTimesTheSkew() {
+        ReplicaState state = new ReplicaState(new CoreHarness(4).config(1), Recovered.nothing());
+        state.setWallClock(CoreHarness.START_MILLIS);
+        ClockEstimator clocks = new ClockEstimator(state);
+        clocks.setExcusedLagMillis(HOUR);
+
+        long oldest = state.wallMillis() - 4L * state.parameters.clockSkewMillis();
+        assertThat(clocks.isAcceptableTime(oldest)).isTrue();
+        assertThat(clocks.isAcceptableTime(oldest - 1)).isFalse();
+    }
+
+    @Test
     void statusAlternatesBetweenClockAndAwaitedCheckpoint() {
         CoreHarness world = new CoreHarness(4);
         int interval = world.parameters.statusIntervalMillis() / world.parameters.tickMillis();
