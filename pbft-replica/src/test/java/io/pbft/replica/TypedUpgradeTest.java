@@ -365,6 +365,54 @@ class TypedUpgradeTest {
         assertThat(activate(2, new Shop(ROWS, Expire.class))).isEqualTo(DONE);
     }
 
+    /** Retires a jar that stored no types and no longer starts. Only its last row and timer reveal a wrong type. */
+    private void retireBrokenJar(boolean inGenesis, int level) {
+        Shop first = new Shop(ROWS, Expire.class, Bare.class);
+        replica = start(inGenesis ? List.of(install(1, first)) : List.of());
+        replica.activate("pbft-features", 3, 4);
+        if (!inGenesis) {
+            assertThat(activate(1, first)).isEqualTo(DONE);
+        }
+        fill(1_200);
+        run(tx -> {
+            ROWS.put(tx, new Row(1_200, "", Optional.of("note")));
+            tx.setTimer("unseen", LATE, new Bare(1, ""));
+        });
+        replica.activate("pbft-features", 4, level);
+        jars.add(PinnedJar.of("shop", 1, () -> {
+            throw new IllegalStateException("no licence file");
+        }));
+        assertThat(replica.activate(JarVersion.retired("shop", 1), Optional.empty())
+                        .failure())
+                .isEmpty();
+    }
+
+    @ParameterizedTest
+    @ValueSource(booleans = {true, false})
+    void everyRowAndTimerOfUnknownTypeIsChecked(boolean inGenesis) {
+        retireBrokenJar(inGenesis, 6);
+        assertThat(activate(2, new Shop(BARE, Expire.class, Bare.class))).contains("1200#");
+        assertThat(activate(2, new Shop(ROWS, Expire.class))).contains("timer unseen");
+        assertThat(activate(2, new Shop(ROWS, Expire.class, Bare.class))).isEqualTo(DONE);
+        long fullCheck = steps;
+        assertThat(activate(3, new Shop(ROWS, Expire.class, Bare.class))).isEqualTo(DONE);
+        assertThat(steps).isLessThan(fullCheck);
+    }
+
+    @Test
+    void untypedVersionAfterARetirementHidesNoRowOrTimer() {
+        retireBrokenJar(false, 6);
+        assertThat(activateWrapped(2)).isEqualTo(DONE);
+        assertThat(activate(3, new Shop(ROWS, Expire.class))).contains("timer unseen");
+        assertThat(activate(3, new Shop(BARE, Expire.class, Bare.class))).contains("1200#");
+    }
+
+    @Test
+    void levelFiveChecksOnlyTheFirstValuesOfUnknownType() {
+        retireBrokenJar(false, 5);
+        assertThat(activate(2, new Shop(BARE, Expire.class))).isEqualTo(DONE);
+    }
+
     @Test
     void retirementDoesNotHideASkippedMigration() {
         replica.activate("pbft-features", 3, 4);

@@ -99,12 +99,20 @@ public final class Activation {
     private static void checkRows(
             Map<String, Map<Integer, TypeSchema>> before, ServiceSchema next, TableChanges tables, StateView own) {
         next.tables().forEach((table, types) -> {
-            Map<Integer, TypeSchema> stored = before.getOrDefault(table, Map.of());
+            Map<Integer, TypeSchema> stored = new TreeMap<>(before.getOrDefault(table, Map.of()));
+            for (int rowVersion : types.keySet()) {
+                stored.computeIfAbsent(
+                        rowVersion,
+                        absent -> tables.initialType(own, table, absent).orElse(null));
+            }
+            if (stored.isEmpty() && JarBehavior.CHECKED_UNKNOWN_TYPES.applies() && TableChanges.hasRows(own, table)) {
+                rowsOf(tables, table, own).decode(Long.MAX_VALUE);
+            }
             Optional<String> change = types.entrySet().stream()
-                    .flatMap(type -> Optional.ofNullable(stored.get(type.getKey()))
-                            .or(() -> tables.initialType(own, table, type.getKey()))
-                            .flatMap(type.getValue()::findIncompatibility)
-                            .stream())
+                    .flatMap(
+                            type -> Optional.ofNullable(stored.get(type.getKey()))
+                                    .flatMap(type.getValue()::findIncompatibility)
+                                    .stream())
                     .findFirst();
             if (change.isPresent() && TableChanges.hasRows(own, table)) {
                 rowsOf(tables, table, own)
@@ -120,7 +128,9 @@ public final class Activation {
             Optional<TypeSchema> before, TypeSchema next, Set<String> retired, StoredValues timers) {
         boolean hasRemedies = JarBehavior.REMOVAL_REMEDIES.applies();
         Set<String> exempt = hasRemedies ? retired : Set.of();
-        if (before.isEmpty() || !exempt.isEmpty()) {
+        if (before.isEmpty() && JarBehavior.CHECKED_UNKNOWN_TYPES.applies()) {
+            timers.decode(Long.MAX_VALUE);
+        } else if (before.isEmpty() || !exempt.isEmpty()) {
             timers.decode(StoredValues.CHECKED_BYTES_MAX);
         }
         before.map(stored -> exempt.isEmpty() ? stored : stored.withoutRemoved(exempt, next))

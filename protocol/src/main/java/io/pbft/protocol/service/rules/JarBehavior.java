@@ -55,7 +55,10 @@ public enum JarBehavior {
     WATCHED_INDEX_ENTRIES(6),
 
     /** The write that creates a table stores the type of its rows, because the jar of a genesis has no activation. */
-    INITIAL_ROW_TYPES(6);
+    INITIAL_ROW_TYPES(6),
+
+    /** An activation decodes every row and timer whose type is unknown, for example because its jar was retired. */
+    CHECKED_UNKNOWN_TYPES(6);
 
     private final int firstLevel;
 
