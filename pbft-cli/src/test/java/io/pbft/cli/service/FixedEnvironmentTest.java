@@ -74,6 +74,7 @@ class FixedEnvironmentTest {
             new Formatter().format((Locale) null, "%tH %tH %tH", 0L, java.time.LocalTime.NOON, null) => 00 12 null
             String.format("%tH %tH", 0L) => java.util.MissingFormatArgumentException
             ownLineEnding() => ;
+            DECODED_AT_START => Tags[ids=[2, 1]]
             new ArrayList<>(Set.copyOf(IntStream.range(0, 999).boxed().toList())).size() => 999
             """.lines().map(line -> line.split(" => ", 2)).toList();
 
@@ -87,6 +88,7 @@ class FixedEnvironmentTest {
             public record Names(Set<Integer> ids, HashMap<Integer, Integer> names) {}
             public record Role(Set<Right> rights) {}
             public enum Right { A, B, C, D, E, F }
+            static final String DECODED_AT_START = decode(Tags.class, "{'ids':[2,1]}").toString();
             static <T> T decode(Class<T> type, String json) {
                 return io.pbft.protocol.service.Format.json(type).decode(Bytes.utf8(json.replace((char) 39, '"')));
             }
