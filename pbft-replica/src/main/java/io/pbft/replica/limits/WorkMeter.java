@@ -41,14 +41,14 @@ public final class WorkMeter {
 
         @Override
         public void charge(long steps) {
-            meter.orLogging().chargeData(Math.min(steps, meter.stepsMax + 1));
+            meter.orLogging().chargeData(steps > meter.stepsMax ? meter.stepsMax + 1 : steps);
         }
     }
 
     private final long stepsMax;
     private final int depthMax;
 
-    /** The feature level of the jar's activation, or 0 outside a limited call. */
+    /** The feature level of the jar's activation, or 0 outside a limited call and {@link #runStart}. */
     private final int level;
 
     private @Nullable WorkMeter outer;
@@ -193,6 +193,19 @@ public final class WorkMeter {
                 call.reach(part.deepest);
             }
             call.chargeData(part.exceeded == null ? 0 : part.stepsMax / 4);
+        }
+    }
+
+    /** Starts a jar without limits. Its fixed environment must already apply, because it may keep decoded values. */
+    public static <T> T runStart(int level, Supplier<T> code) {
+        if (!JarBehavior.FIXED_ENVIRONMENT.appliesAt(level)) {
+            return code.get();
+        }
+        WorkMeter enclosing = new WorkMeter(Long.MAX_VALUE, Integer.MAX_VALUE, level).open();
+        try {
+            return code.get();
+        } finally {
+            enclosing.makeCurrent();
         }
     }
 

@@ -139,7 +139,7 @@ public final class PinnedServices {
             Optional<JarRules> own = Optional.ofNullable(rules.get(jar.service()));
             boolean isLoaded =
                     known != null && known.jar().equals(jar) && known.rules().equals(own);
-            next.put(prefix, isLoaded ? known : new LoadedService(jar, own, load(jar, own)));
+            next.put(prefix, isLoaded ? known : start(jar, own));
         }
         services = next;
         active.forEach(broken::remove);
@@ -183,6 +183,11 @@ public final class PinnedServices {
     /** Is false until the first activation, so that replicas can add {@link Services#withJars} one at a time. */
     boolean runsBundles() {
         return bundlesActive && !services.isEmpty();
+    }
+
+    private LoadedService start(JarVersion version, Optional<JarRules> rules) {
+        int level = rules.map(JarRules::level).orElse(FeatureLevel.BASE);
+        return new LoadedService(version, rules, WorkMeter.runStart(level, () -> load(version, rules)));
     }
 
     private StateMachine load(JarVersion version, Optional<JarRules> rules) {
