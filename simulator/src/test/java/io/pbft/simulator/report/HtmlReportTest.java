@@ -18,7 +18,7 @@ import org.junit.jupiter.api.Test;
 
 class HtmlReportTest {
     /** Two of four replicas are Byzantine, and this seed violates safety. */
-    static final String UNSAFE = "--seed 6 --byzantine 0=collude --byzantine 1=collude";
+    static final String UNSAFE = "--seed 3 --byzantine 0=collude --byzantine 1=collude";
 
     /** Violates safety too, with fewer messages. */
     static final String UNSAFE_SHORTER = "--seed 1 --byzantine 0=collude --byzantine 1=collude";
