@@ -132,7 +132,8 @@ final class Tidy {
                     Source::isCore,
                     "core-alone",
                     "the core must not depend on the transport or its driver",
-                    "\\bio\\.pbft\\.transport\\b[\\w.]*|\\bio\\.pbft\\.(replica|client)\\.[A-Z]\\w*"),
+                    "\\bio\\.pbft\\.(transport|replica\\.driver)\\b[\\w.]*"
+                            + "|\\bio\\.pbft\\.(replica|client)\\.[A-Z]\\w*"),
             scoped(
                     Source::isCore,
                     "core-field",

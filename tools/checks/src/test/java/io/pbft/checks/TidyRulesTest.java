@@ -88,7 +88,8 @@ class TidyRulesTest {
                 fine(CORE, "public final class Log { public List<Slot> slots() { return slots; } }"),
                 fine(REPLICA, "public long view;"),
                 caught("core-alone", CORE, "import io.pbft.transport.Connection;"),
-                caught("core-alone", CORE, "import io.pbft.replica.Driver;"));
+                caught("core-alone", CORE, "import io.pbft.replica.Outbox;"),
+                caught("core-alone", CORE, "import io.pbft.replica.driver.ReplicaDriver;"));
     }
 
     private static List<Violation> caughtElsewhere() {
