@@ -7,6 +7,7 @@ import io.pbft.cli.service.ServiceOptions;
 import io.pbft.crypto.Bytes;
 import io.pbft.crypto.Digest;
 import io.pbft.protocol.membership.ClusterIds;
+import io.pbft.protocol.membership.JarRules;
 import io.pbft.protocol.service.Service;
 import io.pbft.replica.StateMachine;
 import io.pbft.replica.kv.KvStateMachine;
@@ -90,7 +91,8 @@ final class SimServiceOption {
     JarFindings examine(SimOptions options, boolean simulationPassed) throws InterruptedException {
         List<String> warnings = new ArrayList<>();
         for (Path file : ServiceFiles.jarFiles(files)) {
-            JarScan.warnings(file).forEach(warning -> warnings.add(file.getFileName() + ": " + warning));
+            JarScan.warnings(file, jarLevel(options))
+                    .forEach(warning -> warnings.add(file.getFileName() + ": " + warning));
         }
         if (files.isEmpty() || !simulationPassed) {
             return new JarFindings(Optional.empty(), List.of(), warnings);
@@ -102,12 +104,19 @@ final class SimServiceOption {
         return new JarFindings(comparison.difference(), comparison.handlerFaults(), warnings);
     }
 
+    /** The simulator gives a jar work limits even at the lowest level. */
+    private static int jarLevel(SimOptions options) {
+        return Math.max(JarRules.FIRST_LEVEL, options.featureLevel());
+    }
+
     /** Returns a workload that starts from an empty state, and activates the versions one at a time. */
     private Workload workload(SimOptions options) {
         ServiceFiles sorted = ServiceFiles.of(files);
         List<PinnedJar> pinned = pinnedJars(sorted.store());
         Workload workload = new Workload(
-                ClusterIds.ofGenesis(Digest.ZERO),
+                options.chosenFeatureLevel().isPresent()
+                        ? ClusterIds.withGeneration(Digest.ZERO, jarLevel(options))
+                        : ClusterIds.ofGenesis(Digest.ZERO),
                 options.parties().sortedNames(),
                 pinned.stream().limit(1).map(PinnedJar::version).toList(),
                 files,

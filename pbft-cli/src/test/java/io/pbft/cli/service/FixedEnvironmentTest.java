@@ -112,6 +112,9 @@ class FixedEnvironmentTest {
                 log.debug("{}", argument);
                 return calls[0] + " " + log.isInfoEnabled() + " " + log.isDebugEnabled();
             }
+            public Optional<Bytes> sampleOperation(long number, java.util.random.RandomGenerator random) {
+                return Optional.of(io.pbft.protocol.service.Service.prefix("shop").concat(Bytes.utf8("put 1 1")));
+            }
             public Optional<Bytes> sampleQuery(long number, java.util.random.RandomGenerator random) {
                 return Optional.of(io.pbft.protocol.service.Service.prefix("shop").concat(Bytes.utf8("case 1")));
             }
@@ -232,6 +235,13 @@ class FixedEnvironmentTest {
                         .difference()
                         .orElseThrow())
                 .contains("0 false false", "3 true true");
+    }
+
+    @Test
+    @Tag("slow")
+    void simulationScansAndComparesAtItsFeatureLevel() {
+        CommandRun run = CommandRun.of("sim", "--service", file, "--feature-level", 5, "--ops", 4, "--json");
+        assertThat(run.out()).as(run.err()).contains("Set.of has", "0 false false", "3 true true");
     }
 
     @Test
