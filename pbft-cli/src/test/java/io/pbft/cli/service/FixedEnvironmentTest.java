@@ -12,14 +12,20 @@ import io.pbft.checkpoint.store.MemoryStateStore;
 import io.pbft.cli.CommandRun;
 import io.pbft.crypto.Bytes;
 import io.pbft.crypto.Digest;
+import io.pbft.crypto.Ed25519;
 import io.pbft.protocol.membership.ClusterIds;
+import io.pbft.protocol.membership.JarRules;
 import io.pbft.protocol.service.Query;
 import io.pbft.protocol.service.Service;
+import io.pbft.protocol.service.WorkLimits;
+import io.pbft.replica.StateMachine;
 import io.pbft.replica.driver.ActivationTrial;
 import io.pbft.replica.environment.JarEnvironment;
 import io.pbft.replica.kv.KvStateMachine;
+import io.pbft.replica.limits.WorkMeter;
 import io.pbft.replica.service.JarStore;
 import io.pbft.replica.service.PinnedJar;
+import io.pbft.replica.service.ServiceProvider;
 import io.pbft.replica.service.Services;
 import io.pbft.replica.service.TypedService;
 import io.pbft.testing.InMemoryState;
@@ -268,5 +274,29 @@ class FixedEnvironmentTest {
         TypedService service =
                 (TypedService) PinnedJar.ofClass("prices", 1, Prices.class).newProvider();
         assertThat(new InMemoryState().call(service, new Price())).isEqualTo("1.5");
+    }
+
+    public static final class Keys implements ServiceProvider {
+        @Override
+        public String name() {
+            return "keys";
+        }
+
+        @Override
+        public StateMachine create() {
+            new Ed25519().signer(Bytes.wrap(new byte[32]));
+            return new KvStateMachine();
+        }
+    }
+
+    private static long signatureSteps(int level) {
+        ServiceProvider provider = PinnedJar.ofClass("keys", 1, Keys.class).newProvider(level);
+        return WorkMeter.measure(() -> WorkMeter.run(JarRules.atLevel(level, WorkLimits.DEFAULT), provider::create))
+                .steps();
+    }
+
+    @Test
+    void classFromATestPaysThePricesOfItsActivation() {
+        assertThat(signatureSteps(6) - signatureSteps(5)).isEqualTo(10_000 - 8);
     }
 }

@@ -1,6 +1,5 @@
 package io.pbft.replica.service;
 
-import io.pbft.protocol.membership.FeatureLevel;
 import io.pbft.replica.environment.JarEnvironment;
 import io.pbft.replica.limits.AgreedCode;
 import io.pbft.replica.limits.Instrumenter;
@@ -13,9 +12,11 @@ import org.jspecify.annotations.Nullable;
 final class ClassPathLoader extends ClassLoader {
     private final AgreedCode agreedCode;
     private final JarEnvironment environment;
+    private final int level;
 
     ClassPathLoader(Class<?> provider, int level) {
         super("pinned-jar", provider.getClassLoader());
+        this.level = level;
         agreedCode = new AgreedCode(provider.getName(), name -> JarClassLoader.isSupplied(name) ? null : read(name));
         environment = new JarEnvironment(provider.getName(), level);
         clearAssertionStatus();
@@ -31,8 +32,8 @@ final class ClassPathLoader extends ClassLoader {
         if (original == null) {
             throw new ClassNotFoundException(name);
         }
-        byte[] code = Instrumenter.instrument(
-                original, this, owner -> !JarClassLoader.isSupplied(owner), agreedCode, FeatureLevel.NEWEST);
+        byte[] code =
+                Instrumenter.instrument(original, this, owner -> !JarClassLoader.isSupplied(owner), agreedCode, level);
         code = environment.apply(code, this);
         return defineClass(name, code, 0, code.length);
     }
