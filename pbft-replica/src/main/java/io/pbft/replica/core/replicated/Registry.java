@@ -301,14 +301,17 @@ public final class Registry {
 
     /** Returns the administrative operations that request the change of a jar, whether or not they are approved. */
     public static Stream<Bytes> jarChanges(Batch batch) {
-        return batch.requests().stream()
-                .filter(request -> request.statement().client() >= Administrators.FIRST_ID)
-                .flatMap(request -> request.statement().operations().stream())
-                .filter(AdminExecutor::isJarChange);
+        return batch.requests().stream().flatMap(request -> jarChanges(request.statement()));
     }
 
-    public boolean hasApprovedJarChange(long seq, Batch batch, long timeMillis) {
-        return jarChanges(batch).anyMatch(change -> executor.isApprovedJarChange(seq, change, timeMillis));
+    private static Stream<Bytes> jarChanges(Request request) {
+        return request.client() < Administrators.FIRST_ID
+                ? Stream.empty()
+                : request.operations().stream().filter(AdminExecutor::isJarChange);
+    }
+
+    public boolean hasApprovedJarChange(long seq, Request request, long timeMillis) {
+        return jarChanges(request).anyMatch(change -> executor.isApprovedJarChange(seq, change, timeMillis));
     }
 
     /** Returns the administrative operations that apply the quotas of earlier proposals, for the start of a batch. */

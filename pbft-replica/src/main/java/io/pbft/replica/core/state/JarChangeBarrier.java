@@ -2,6 +2,7 @@ package io.pbft.replica.core.state;
 
 import io.pbft.checkpoint.StateView;
 import io.pbft.protocol.message.Batch;
+import io.pbft.protocol.message.client.Request;
 import io.pbft.replica.core.replicated.StoredSettings;
 import java.util.List;
 
@@ -42,12 +43,25 @@ public final class JarChangeBarrier {
     /** Examines the next committed batch, and returns true once if the current state needs a checkpoint before it. */
     public boolean onNextBatch(Batch batch) {
         long seq = state.lastExecuted() + 1;
-        long timeMillis = Math.max(state.agreedTimeMillis(), batch.timeMillis());
-        if (!isEnabled() || changeSeq == seq || !state.registry.hasApprovedJarChange(seq, batch, timeMillis)) {
+        if (!isEnabled() || changeSeq == seq || !changesJar(seq, batch)) {
             return false;
         }
         changeSeq = seq;
         return true;
+    }
+
+    /** Ignores replayed and forged requests, which a faulty primary could add to every batch. */
+    private boolean changesJar(long seq, Batch batch) {
+        long timeMillis = Math.max(state.agreedTimeMillis(), batch.timeMillis());
+        for (int i = 0; i < batch.requests().size(); i++) {
+            Request request = batch.requests().get(i).statement();
+            if (state.registry.hasApprovedJarChange(seq, request, timeMillis)
+                    && state.registry.isSignedWithCurrentKey(seq, batch, i)
+                    && !state.clientTable.isSettled(request)) {
+                return true;
+            }
+        }
+        return false;
     }
 
     /** Returns whether the next batch must wait. Peers discard the awaited proof once a later checkpoint is stable. */

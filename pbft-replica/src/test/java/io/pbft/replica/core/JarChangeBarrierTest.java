@@ -1,0 +1,66 @@
+package io.pbft.replica.core;
+
+import static io.pbft.replica.core.ReconfigurableCluster.ADMIN;
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.pbft.crypto.Bytes;
+import io.pbft.crypto.Digest;
+import io.pbft.crypto.Signer;
+import io.pbft.protocol.NodeId;
+import io.pbft.protocol.Sealer;
+import io.pbft.protocol.governance.Action;
+import io.pbft.protocol.membership.AdminOperation;
+import io.pbft.protocol.membership.JarChange;
+import io.pbft.protocol.message.Batch;
+import io.pbft.protocol.message.client.Request;
+import io.pbft.protocol.service.JarVersion;
+import java.util.List;
+import org.junit.jupiter.api.Test;
+
+/** Backups excuse the wait for a checkpoint, so a primary must not be able to cause one for each batch. */
+class JarChangeBarrierTest {
+    private final CoreHarness world = new ReconfigurableCluster().world;
+    private final Signer administrator = ReconfigurableCluster.signer(world, "client " + ADMIN);
+
+    @Test
+    void replayedJarChangeCausesNoFurtherCheckpoint() {
+        order(1, Batch.NULL);
+        order(2, jarChangeSignedBy(administrator));
+        order(3, jarChangeSignedBy(administrator));
+
+        assertCheckpoints(3, List.of(1L));
+    }
+
+    @Test
+    void jarChangeWithAForeignKeyCausesNoCheckpoint() {
+        order(1, Batch.NULL);
+        order(2, jarChangeSignedBy(ReconfigurableCluster.signer(world, "primary")));
+
+        assertCheckpoints(2, List.of());
+    }
+
+    private void assertCheckpoints(long lastExecuted, List<Long> seqs) {
+        assertThat(world.node(1).report().lastExecuted()).isEqualTo(lastExecuted);
+        assertThat(world.node(1).snapshots.keySet()).containsExactlyElementsOf(seqs);
+    }
+
+    private Batch jarChangeSignedBy(Signer sender) {
+        JarVersion jar = new JarVersion("log", 1, Digest.of(Bytes.utf8("jar")));
+        JarChange change = new JarChange(new Action.ChangeJar(jar, Digest.ZERO), Long.MAX_VALUE);
+        Bytes operation =
+                new AdminOperation.ChangeJar(change.approve(CoreHarness.CLUSTER, List.of(administrator))).encode();
+        Request request = new Request(ADMIN, CoreHarness.EPOCH, 1, 1, -1, List.of(operation));
+        Sealer sealer = new Sealer(CoreHarness.CLUSTER, NodeId.client(ADMIN), sender);
+        return new Batch(world.wallMillis, List.of(sealer.seal(request).message()), List.of(sender.publicKey()));
+    }
+
+    /** Plays the primary of a cluster whose jar does not confirm outcomes. */
+    private void order(long seq, Batch batch) {
+        world.crash(0);
+        for (int backup = 1; backup < 4; backup++) {
+            world.step(backup, new Input.UnconfirmedJarActive(seq - 1));
+        }
+        world.post(0, world.proposedBatch(0, seq, batch));
+        world.deliver();
+    }
+}
