@@ -27,13 +27,15 @@ import java.util.zip.InflaterInputStream;
  * @param warnings the reasons why the comparison is incomplete, which are no evidence of non-determinism
  * @param handlerFaults describes each handler that crashed and never succeeded
  * @param handlerWarnings describes each other handler that crashed or never succeeded
+ * @param reachedEnd whether both JVMs agreed up to the last step, even if there are warnings
  */
 public record JvmComparison(
         Optional<String> difference,
         List<String> warnings,
         List<String> handlerFaults,
         List<String> handlerWarnings,
-        List<HandlerCount> handlers) {
+        List<HandlerCount> handlers,
+        boolean reachedEnd) {
     /** The time after which a step counts as an endless loop, unless an activation is known to be slow. */
     public static final Duration STEP_TIMEOUT = Duration.ofMinutes(1);
 
@@ -56,6 +58,7 @@ public record JvmComparison(
             throws InterruptedException {
         List<String> warnings = new ArrayList<>(workload.warnings);
         Optional<String> difference = Optional.empty();
+        boolean reachedEnd = false;
         boolean ranAllSteps = false;
         try {
             Path directory = Files.createTempDirectory(workDirectory, "pbft-jvms-");
@@ -72,7 +75,9 @@ public record JvmComparison(
                     }
                     execute(jvm, directory, stepTimeout).ifPresent(failures::add);
                 }
+                int earlierWarnings = warnings.size();
                 difference = compare(workload, directory, failures, warnings);
+                reachedEnd = difference.isEmpty() && warnings.size() == earlierWarnings;
                 ranAllSteps = difference.isEmpty() && failures.isEmpty();
             } finally {
                 Directories.delete(directory);
@@ -93,7 +98,7 @@ public record JvmComparison(
                     });
         }
         return new JvmComparison(
-                difference, warnings.stream().distinct().toList(), handlerFaults, handlerWarnings, counts);
+                difference, warnings.stream().distinct().toList(), handlerFaults, handlerWarnings, counts, reachedEnd);
     }
 
     private static Path observations(Jvm jvm, Path directory) {

@@ -112,12 +112,14 @@ public final class ServiceTrial {
                 Run second = activateAndQuery();
                 // In the second run the service's code is as cold as on a replica, and the code of pbft is warm.
                 reportPause(second.pause(), pauseMillisMax);
-                boolean compared = reportDeterminism(first.replicatedEffects().equals(second.replicatedEffects()))
-                        && compareJvms(first);
+                boolean repeats = reportDeterminism(first.replicatedEffects().equals(second.replicatedEffects()));
+                Optional<JvmComparison> ended =
+                        repeats ? Optional.of(compareJvms(first)).filter(JvmComparison::reachedEnd) : Optional.empty();
+                boolean compared = ended.isPresent() && ended.get().warnings().isEmpty();
                 reportQueries(
                         jar.pinned().isPresent() ? finishUpgrade(first, compared, pauseMillisMax) : first.answers());
                 if (jar.pinned().isPresent()) {
-                    fireWaitingTimers(compared);
+                    fireWaitingTimers(ended.isPresent());
                 }
             }
         } catch (MissingJarError | StorageFailure notTheJar) {
@@ -270,8 +272,7 @@ public final class ServiceTrial {
         return same;
     }
 
-    /** Returns whether both JVMs executed all samples with the same effects. */
-    private boolean compareJvms(Run run) throws InterruptedException {
+    private JvmComparison compareJvms(Run run) throws InterruptedException {
         Workload workload = new Workload(
                 cluster.clusterId(),
                 run.organizations(),
@@ -297,7 +298,7 @@ public final class ServiceTrial {
         comparison.handlers().forEach(this::reportHandler);
         comparison.handlerFaults().forEach(message -> fault("HANDLER", message));
         comparison.handlerWarnings().forEach(warning -> report.warn(build.name() + ": " + warning));
-        return comparison.difference().isEmpty() && comparison.warnings().isEmpty();
+        return comparison;
     }
 
     private void reportHandler(HandlerCount count) {
@@ -309,8 +310,8 @@ public final class ServiceTrial {
         report.line("  handler", count.handler() + ": " + count.crashes() + " of " + count.calls() + " calls crashed");
     }
 
-    private void fireWaitingTimers(boolean compared) throws IOException {
-        if (!compared) {
+    private void fireWaitingTimers(boolean comparisonReachedEnd) throws IOException {
+        if (!comparisonReachedEnd) {
             // A timer may have stopped the other JVMs, and this one cannot interrupt it.
             report.warn(build.name() + ": the waiting timers are unchecked until the comparison of JVMs passes");
             return;

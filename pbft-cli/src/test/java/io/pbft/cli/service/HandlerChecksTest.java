@@ -155,6 +155,10 @@ class HandlerChecksTest {
                         "command Hold\",\"calls\":200,\"crashes\":0",
                         "waiting timer Expire\",\"calls\":500,\"crashes\":1");
 
+        JsonNode unsampled = attempt(1, UnsampledService.class, "backup");
+        assertThat(unsampled.path("warnings").toString()).contains("lacks samples");
+        assertThat(unsampled.path("faults")).singleElement().asString().contains("HANDLER", "name t0");
+
         assertThat(attempt(0, ExitingService.class, "backup").path("warnings").toString())
                 .contains("JVM exited with 3", "waiting timers are unchecked");
     }
