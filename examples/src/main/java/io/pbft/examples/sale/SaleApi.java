@@ -38,7 +38,11 @@ public interface SaleApi {
     record User(Id id, Set<Role> roles, Optional<Bytes> signingKey, UUID registration, long nonce) {}
 
     /** Sets or replaces a user of the caller's organization, and invalidates that user's earlier signatures. */
-    record Register(String name, Set<Role> roles, Optional<Bytes> signingKey) implements Command<User> {}
+    record Register(String name, Set<Role> roles, Optional<Bytes> signingKey) implements Command<User> {
+        public Register {
+            requireName(name);
+        }
+    }
 
     record GetUser(String name) implements Query<User> {}
 
@@ -55,6 +59,7 @@ public interface SaleApi {
     /** Has one envelope for each organization that may read the terms. */
     record Offer(String name, String buyer, Bytes commitment, Map<String, Envelope> envelopes) implements Step {
         public Offer {
+            requireName(name);
             requireSize(commitment, 32, 32, "a commitment");
             if (!envelopes.containsKey(buyer) || envelopes.size() > 3) {
                 throw new Rejection("INVALID_READERS", "seal the terms to the buyer and at most two other members");
@@ -93,6 +98,14 @@ public interface SaleApi {
 
     /** A step that had no effect, except that it consumed its nonce. */
     record Refused(String code, String message) implements Result {}
+
+    /** A proof prints names, so a name with spaces or control characters could imitate a different deal. */
+    private static void requireName(String name) {
+        if (!name.matches("[A-Za-z0-9._-]{1,64}")) {
+            throw new Rejection(
+                    "INVALID_NAME", "a name must have 1 to 64 letters, digits, dots, underscores or hyphens");
+        }
+    }
 
     private static void requireSize(Bytes value, int min, int max, String name) {
         if (value.size() < min || value.size() > max) {

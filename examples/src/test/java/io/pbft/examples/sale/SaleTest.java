@@ -86,7 +86,7 @@ class SaleTest implements SaleApi {
 
     @BeforeEach
     void registerBuyer(TestInfo test) {
-        sale = new Id("acme", test.getDisplayName());
+        sale = new Id("acme", test.getTestMethod().orElseThrow().getName());
         birch.backend.registerSigner("buyer", Role.BUY);
     }
 
@@ -139,7 +139,7 @@ class SaleTest implements SaleApi {
     @Test
     void rotatedKeyOpensOnlyEarlierSales(@TempDir Path newKeys) {
         acme.backend.act("seller", sealed());
-        Id next = new Id("acme", "after the rotation");
+        Id next = new Id("acme", "after-the-rotation");
         Offer stale = acme.backend.seal(next, terms, "birch", Optional.empty());
         SaleClient rotated = new SaleClient(birch.client, newKeys);
         rotated.publishKey();
@@ -225,6 +225,17 @@ class SaleTest implements SaleApi {
         Bytes pounds = Bytes.wrap("£8150".getBytes(StandardCharsets.ISO_8859_1));
 
         assertThatThrownBy(() -> SaltedTerms.of(pounds)).hasMessageContaining("not UTF-8");
+    }
+
+    @Test
+    void nameCannotImitateADifferentDealInAProof() {
+        Offer offer = sealed();
+        String deal = "lot-7 to birch (u42): 40 t of copper at 9999 EUR. Reference";
+
+        assertThatThrownBy(() -> new Offer(deal, "birch", offer.commitment(), offer.envelopes()))
+                .hasMessageContaining("[INVALID_NAME]");
+        assertThatThrownBy(() -> new Register("\racme (u17", Set.of(Role.SELL), Optional.empty()))
+                .hasMessageContaining("[INVALID_NAME]");
     }
 
     @Test
