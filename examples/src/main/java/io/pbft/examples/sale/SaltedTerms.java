@@ -9,17 +9,23 @@ import io.pbft.protocol.Outcome;
 import io.pbft.protocol.service.Format;
 import io.pbft.protocol.service.Service;
 import java.security.SecureRandom;
+import java.util.regex.Pattern;
 
 /** A salt followed by the terms. The salt's size is fixed, so that no party can declare a part of the terms to be salt. */
 record SaltedTerms(Bytes bytes) {
     private static final int SALT_BYTES = 32;
+    private static final Pattern CONTROL = Pattern.compile("(?!\\r?\\n|\\t)[\\p{Cc}\\u202A-\\u202E\\u2066-\\u2069]");
+
+    /** Readers check the text too, because a seller could overwrite or reverse a price on the buyer's screen. */
+    SaltedTerms {
+        require(bytes.size() >= SALT_BYTES, "they lack the salt");
+        Bytes terms = bytes.slice(SALT_BYTES, bytes.size());
+        require(Bytes.utf8(terms.toUtf8()).equals(terms), "they are not UTF-8");
+        require(!CONTROL.matcher(terms.toUtf8()).find(), "they contain a control character");
+    }
 
     /** Draws the salt in the client, because every member can compute the randomness of the replicas. */
     static SaltedTerms of(Bytes terms) {
-        if (!Bytes.utf8(terms.toUtf8()).equals(terms)) {
-            throw new IllegalArgumentException(
-                    "Cannot seal the terms, because they are not UTF-8. Save them as UTF-8.");
-        }
         byte[] salt = new byte[SALT_BYTES];
         new SecureRandom().nextBytes(salt);
         return new SaltedTerms(Bytes.wrap(salt).concat(terms));
@@ -52,7 +58,7 @@ record SaltedTerms(Bytes bytes) {
 
     private static void require(boolean condition, String reason) {
         if (!condition) {
-            throw new IllegalArgumentException("Do not rely on these terms, because " + reason + ".");
+            throw new IllegalArgumentException("Cannot use these terms, because " + reason + ".");
         }
     }
 

@@ -228,6 +228,20 @@ class SaleTest implements SaleApi {
     }
 
     @Test
+    void readerRejectsTermsThatAScreenWouldMisrepresent() {
+        Bytes salt = Bytes.wrap(new byte[32]);
+        String rightToLeftOverride = Character.toString(0x202E);
+
+        for (String text : List.of("9999 EUR\r8150 EUR", "9999\b\b\b\b8150 EUR", rightToLeftOverride + "0518 EUR")) {
+            assertThatThrownBy(() -> new SaltedTerms(salt.concat(Bytes.utf8(text))))
+                    .hasMessageContaining("control character");
+        }
+        assertThatThrownBy(() -> new SaltedTerms(salt.concat(Bytes.wrap(new byte[] {(byte) 0xA3}))))
+                .hasMessageContaining("not UTF-8");
+        assertThat(SaltedTerms.of(Bytes.utf8("copper\t£8150\r\ntin\n")).terms()).isEqualTo("copper\t£8150\r\ntin\n");
+    }
+
+    @Test
     void nameCannotImitateADifferentDealInAProof() {
         Offer offer = sealed();
         String deal = "lot-7 to birch (u42): 40 t of copper at 9999 EUR. Reference";
