@@ -166,6 +166,29 @@ class SaleTest implements SaleApi {
     }
 
     @Test
+    void backendCannotRenewTheNonceOrTheExpiryOfASignature() {
+        Act act = signedAcceptance(Instant.EPOCH);
+        UserSignature expired = act.signature().orElseThrow();
+        UserSignature valid = signedAcceptance(LATER).signature().orElseThrow();
+
+        for (UserSignature renewed : List.of(
+                new UserSignature(expired.nonce(), LATER, expired.bytes()),
+                new UserSignature(valid.nonce() + 1, LATER, valid.bytes()))) {
+            birch.assertRejected(new Act("buyer", act.step(), Optional.of(renewed)), "BAD_SIGNATURE");
+        }
+    }
+
+    @Test
+    void sellerCannotReplaceAnOffer() {
+        acme.backend.registerSigner("signer", Role.SELL);
+        acme.backend.act("signer", sealed());
+        SaltedTerms dearer = SaltedTerms.of(Bytes.utf8("40 t of copper at 9999 EUR"));
+
+        acme.assertRefused("signer", acme.backend.seal(sale, dearer, "birch", Optional.empty()), "ALREADY_EXISTS");
+        assertThat(birch.backend.read(sale)).isEqualTo(terms);
+    }
+
+    @Test
     void refusedStepCannotBeReplayedOnceItWouldSucceed() {
         Act early = signedAcceptance(LATER);
         assertThat(birch.service.call(early)).extracting("code").isEqualTo("NOT_FOUND");
