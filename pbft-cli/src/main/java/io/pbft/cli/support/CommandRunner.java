@@ -1,5 +1,6 @@
 package io.pbft.cli.support;
 
+import io.pbft.support.Exit;
 import java.io.PrintWriter;
 
 /** Runs a {@code pbft} command in this process, for commands that invoke other commands as an operator would. */
