@@ -132,7 +132,7 @@ enum Hazard {
             case LINE_SEPARATOR -> IO;
             case MATH -> MATH;
             case IMMUTABLE_COLLECTION, HASH_TABLE -> ORDER;
-            case LINE_ENDING, LOGGER -> null;
+            case MESSAGE_ZONE, LINE_ENDING, LOGGER -> null;
         };
     }
 }

@@ -80,6 +80,20 @@ public final class FixedDefaults {
         return format;
     }
 
+    public static MessageFormat inUtc(MessageFormat message) {
+        for (Object format : message.getFormats()) {
+            if (format instanceof DateFormat date) {
+                date.setTimeZone(timeZone());
+            }
+        }
+        return message;
+    }
+
+    public static void applyPattern(MessageFormat message, String pattern) {
+        message.applyPattern(pattern);
+        inUtc(message);
+    }
+
     public static Charset charset() {
         return StandardCharsets.UTF_8;
     }
@@ -93,7 +107,7 @@ public final class FixedDefaults {
     }
 
     public static String formatMessage(String pattern, Object[] values) {
-        return new MessageFormat(pattern, locale()).format(values);
+        return inUtc(new MessageFormat(pattern, locale())).format(values);
     }
 
     public static String format(String pattern, Object[] values) {

@@ -27,6 +27,8 @@ public record Substitution(Topic topic, List<String> steps) {
     public enum Topic {
         LOCALE,
         TIME_ZONE,
+        /** The zone of the dates in a {@code MessageFormat}. Few messages have one, so the scan does not report it. */
+        MESSAGE_ZONE,
         CHARSET,
         LINE_SEPARATOR,
         /** Output that may contain the line separator. */
