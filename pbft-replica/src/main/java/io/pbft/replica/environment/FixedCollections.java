@@ -1,5 +1,6 @@
 package io.pbft.replica.environment;
 
+import io.pbft.protocol.service.rules.InsertionOrderedHashSet;
 import io.pbft.protocol.service.rules.InsertionOrderedSet;
 import java.util.Arrays;
 import java.util.Collection;
@@ -7,7 +8,6 @@ import java.util.Collections;
 import java.util.HashMap;
 import java.util.HashSet;
 import java.util.LinkedHashMap;
-import java.util.LinkedHashSet;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Set;
@@ -57,11 +57,11 @@ public final class FixedCollections {
 
     @SuppressWarnings("NonApiType")
     public static HashSet<?> newHashSet(int size) {
-        return new LinkedHashSet<>(size);
+        return new InsertionOrderedHashSet<>(size);
     }
 
     public static <T> Collector<T, ?, Set<T>> toSet() {
-        return Collectors.toCollection(LinkedHashSet::new);
+        return Collectors.toCollection(InsertionOrderedHashSet::new);
     }
 
     @SuppressWarnings("unchecked") // The JDK's collector has no finisher, so it accumulates into a Map.

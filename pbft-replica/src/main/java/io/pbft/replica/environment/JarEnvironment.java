@@ -1,5 +1,6 @@
 package io.pbft.replica.environment;
 
+import io.pbft.protocol.service.rules.InsertionOrderedHashSet;
 import io.pbft.protocol.service.rules.JarBehavior;
 import io.pbft.replica.environment.Substitution.Topic;
 import io.pbft.replica.limits.ClassRewriter;
@@ -10,6 +11,7 @@ import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import java.util.stream.Stream;
 import org.objectweb.asm.Opcodes;
+import org.objectweb.asm.Type;
 import org.objectweb.asm.tree.AbstractInsnNode;
 import org.objectweb.asm.tree.ClassNode;
 import org.objectweb.asm.tree.MethodInsnNode;
@@ -28,8 +30,11 @@ public final class JarEnvironment {
 
     private static final Pattern RELOCATED = Pattern.compile(".*/(shaded?|shadow|relocated|repackaged)/");
 
-    private static final Map<String, String> LINKED =
-            Map.of("java/util/HashMap", "java/util/LinkedHashMap", "java/util/HashSet", "java/util/LinkedHashSet");
+    private static final Map<String, String> LINKED = Map.of(
+            "java/util/HashMap",
+            "java/util/LinkedHashMap",
+            "java/util/HashSet",
+            Type.getInternalName(InsertionOrderedHashSet.class));
 
     private final String origin;
     private final boolean isFixed;

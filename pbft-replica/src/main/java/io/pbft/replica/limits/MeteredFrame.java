@@ -1,6 +1,7 @@
 package io.pbft.replica.limits;
 
 import io.pbft.crypto.Bytes;
+import io.pbft.protocol.service.rules.InsertionOrderedHashSet;
 import io.pbft.protocol.service.rules.InsertionOrderedSet;
 import java.lang.reflect.Array;
 import java.util.Collection;
@@ -123,7 +124,9 @@ public final class MeteredFrame {
             boolean isWide = value instanceof long[] || value instanceof double[];
             allocate(Array.getLength(value), copies * (isWide ? Long.BYTES : Integer.BYTES), frame);
         } else if (value instanceof InsertionOrderedSet
-                || (value != null && value.getClass().getClassLoader() == null)) {
+                || (value != null
+                        && (value.getClass().getClassLoader() == null
+                                || value.getClass() == InsertionOrderedHashSet.class))) {
             // A collection of the jar is exempt, because its iterator has probes and its size() may have effects.
             int size =
                     value instanceof Collection<?> all ? all.size() : value instanceof Map<?, ?> map ? map.size() : 0;

@@ -127,8 +127,8 @@ public interface Format<T> {
      * primitives, strings, enums, arrays, collections and other records, optionally below one sealed interface.
      *
      * <p>A null component is written but rejected when decoding. A set is written in its iteration order, except that
-     * sets from {@link java.util.Set#of} and hash sets of enums are sorted. In a pinned jar of feature level 6, a hash
-     * set is written in insertion order instead.
+     * sets from {@link java.util.Set#of} and hash sets of enums are sorted. In a pinned jar of feature level 6, any other
+     * hash set is written in insertion order.
      *
      * @throws IllegalArgumentException naming a component that cannot be encoded and decoded
      * @deprecated Use {@link #exactJson}. Its bytes and errors can differ, so switch only with a new version of the

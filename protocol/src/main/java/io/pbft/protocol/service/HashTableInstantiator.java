@@ -3,15 +3,15 @@ package io.pbft.protocol.service;
 import com.fasterxml.jackson.databind.DeserializationContext;
 import com.fasterxml.jackson.databind.deser.ValueInstantiator;
 import com.fasterxml.jackson.databind.module.SimpleModule;
+import io.pbft.protocol.service.rules.InsertionOrderedHashSet;
 import io.pbft.protocol.service.rules.JarBehavior;
 import java.util.HashMap;
 import java.util.HashSet;
 import java.util.LinkedHashMap;
-import java.util.LinkedHashSet;
 
 /**
  * Creates the hash tables that a format decodes. In a jar with {@link JarBehavior#FIXED_ENVIRONMENT}, they keep the order of
- * the input. The jar's copy of a set of enums would otherwise preserve the order of identity hash codes, and store it.
+ * the input. The jar's copy of a set of enums would otherwise preserve the order of identity hash codes.
  */
 final class HashTableInstantiator extends ValueInstantiator.Base {
     private HashTableInstantiator(Class<?> type) {
@@ -33,7 +33,7 @@ final class HashTableInstantiator extends ValueInstantiator.Base {
     public Object createUsingDefault(DeserializationContext context) {
         boolean isSet = getValueClass() == HashSet.class;
         if (JarBehavior.FIXED_ENVIRONMENT.applies()) {
-            return isSet ? new LinkedHashSet<>() : new LinkedHashMap<>();
+            return isSet ? new InsertionOrderedHashSet<>() : new LinkedHashMap<>();
         }
         return isSet ? new HashSet<>() : new HashMap<>();
     }

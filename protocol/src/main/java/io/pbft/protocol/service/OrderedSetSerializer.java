@@ -16,6 +16,7 @@ import com.fasterxml.jackson.databind.ser.ContextualSerializer;
 import com.fasterxml.jackson.databind.ser.std.CollectionSerializer;
 import com.fasterxml.jackson.databind.type.CollectionType;
 import io.pbft.crypto.Bytes;
+import io.pbft.protocol.service.rules.InsertionOrderedHashSet;
 import io.pbft.protocol.service.rules.InsertionOrderedSet;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
@@ -58,7 +59,8 @@ final class OrderedSetSerializer extends ContainerSerializer<Collection<?>> impl
         return module(set -> set.hasRawClass(Set.of().getClass())
                 || set.hasRawClass(Set.of(0).getClass())
                 || set.hasRawClass(InsertionOrderedSet.class)
-                || (set.hasRawClass(HashSet.class) && set.getContentType().isEnumType()));
+                || ((set.hasRawClass(HashSet.class) || set.hasRawClass(InsertionOrderedHashSet.class))
+                        && set.getContentType().isEnumType()));
     }
 
     private static SimpleModule module(Predicate<JavaType> ordered) {
