@@ -206,13 +206,13 @@ class TypedUpgradeTest {
         run(tx -> ROWS.put(tx, new Row(300, "", Optional.of("note"))));
         assertThat(activate(2, new Shop(BARE, Expire.class))).contains("Bare.note was removed");
         assertThat(activate(2, new Shop(counted, Expire.class))).contains("Counted.note changed from String to Long");
-        assertThatThrownBy(() -> Activation.decodeAll(new Shop(BARE, Expire.class), store.state()))
+        assertThatThrownBy(() -> Activation.decodeAll(new Shop(BARE, Expire.class), 6, store.state()))
                 .hasMessageContaining("300#");
 
         run(tx -> ROWS.delete(tx, 300));
         assertThat(activate(2, new Shop(BARE, Expire.class))).isEqualTo(DONE);
         assertThat(activate(3, new Shop(counted, Expire.class))).isEqualTo(DONE);
-        assertThat(Activation.decodeAll(new Shop(counted, Expire.class), store.state()))
+        assertThat(Activation.decodeAll(new Shop(counted, Expire.class), 6, store.state()))
                 .isEqualTo(600);
     }
 
@@ -258,7 +258,7 @@ class TypedUpgradeTest {
 
         run(tx -> tx.setTimer("unseen", tx.now().plusSeconds(1), new Bare(1, "")));
         Shop next = new Shop(ROWS, Expire.class).retiring("Bare");
-        assertThatThrownBy(() -> Activation.decodeAll(next, store.state())).hasMessageContaining("timer unseen");
+        assertThatThrownBy(() -> Activation.decodeAll(next, 6, store.state())).hasMessageContaining("timer unseen");
         assertThat(activate(2, next)).isEqualTo(DONE);
         run(tx -> assertThat(tx.timers().status("unseen").failure()).contains("Bare"));
         assertThat(activate(3, new Shop(ROWS, Expire.class, Bare.class))).isEqualTo(DONE);

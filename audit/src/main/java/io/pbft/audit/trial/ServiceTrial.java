@@ -381,7 +381,8 @@ public final class ServiceTrial {
         try {
             // This runs without work limits, so it must not meet a row that has exceeded them.
             if (tables.isEmpty()) {
-                long count = Activation.decodeAll(jar.pinned().orElseThrow().newProvider(featureLevel), state);
+                long count =
+                        Activation.decodeAll(jar.pinned().orElseThrow().newProvider(featureLevel), featureLevel, state);
                 json.put("rowsAndTimers", count);
                 report.line("  data", count + " rows and timers read");
             }

@@ -196,9 +196,9 @@ public final class WorkMeter {
         }
     }
 
-    /** Starts a jar without limits. Its fixed environment must already apply, because it may keep decoded values. */
+    /** Runs a jar's code in its fixed environment, because it may keep decoded values. Only an enclosing call limits it. */
     public static <T> T runStart(int level, Supplier<T> code) {
-        if (!JarBehavior.FIXED_ENVIRONMENT.appliesAt(level)) {
+        if (!JarBehavior.FIXED_ENVIRONMENT.appliesAt(level) || current().isLimited()) {
             return code.get();
         }
         WorkMeter enclosing = new WorkMeter(Long.MAX_VALUE, Integer.MAX_VALUE, level).open();

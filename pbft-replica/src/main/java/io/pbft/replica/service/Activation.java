@@ -12,6 +12,7 @@ import io.pbft.protocol.service.rules.JarBehavior;
 import io.pbft.replica.Operation;
 import io.pbft.replica.StateMachine;
 import io.pbft.replica.limits.MeteredState;
+import io.pbft.replica.limits.WorkMeter;
 import io.pbft.replica.schema.ServiceSchema;
 import io.pbft.replica.schema.StoredValues;
 import io.pbft.replica.table.TableChanges;
@@ -146,10 +147,15 @@ public final class Activation {
     /**
      * Decodes every row and timer of a service, and returns their number.
      *
+     * @param level the feature level of the provider's activation
      * @param state the state of all services, including the entries of the timers
      * @throws RuntimeException for the first row or timer that the provider cannot read
      */
-    public static long decodeAll(ServiceProvider provider, State state) {
+    public static long decodeAll(ServiceProvider provider, int level, State state) {
+        return WorkMeter.runStart(level, () -> decodeAll(provider, state));
+    }
+
+    private static long decodeAll(ServiceProvider provider, State state) {
         return JarCode.run(provider.getClass().getClassLoader(), () -> {
             State own = ServiceState.ofService(
                     new StateWithTimers(new TimerSchedule(state)), Service.prefix(provider.name()), false);

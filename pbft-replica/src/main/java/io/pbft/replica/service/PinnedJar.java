@@ -9,6 +9,7 @@ import io.pbft.protocol.service.JarVersion;
 import io.pbft.protocol.service.Rejection;
 import io.pbft.replica.legacy.NewApi;
 import io.pbft.replica.limits.JarClasses;
+import io.pbft.replica.limits.WorkMeter;
 import java.io.ByteArrayInputStream;
 import java.io.EOFException;
 import java.io.IOException;
@@ -324,6 +325,6 @@ public final class PinnedJar {
     @ApiStatus.Internal
     @SuppressWarnings("exports")
     public ServiceProvider newProvider(int level) {
-        return providers.apply(level);
+        return WorkMeter.runStart(level, () -> providers.apply(level));
     }
 }
