@@ -131,9 +131,9 @@ public final class JarScan {
                         + " See docs/reference/batch-budget.md#counted-code");
     }
 
-    /** Prints the warnings, for a command that makes a cluster run the jar. */
-    public static void print(Path file, PrintWriter err) {
-        print(file, warnings(file), err);
+    /** Prints the warnings at this feature level, for a command that makes a cluster run the jar. */
+    public static void print(Path file, int level, PrintWriter err) {
+        print(file, warnings(file, level), err);
     }
 
     /** Returns the warnings that need a confirmation before an activation at this feature level, and prints the rest. */

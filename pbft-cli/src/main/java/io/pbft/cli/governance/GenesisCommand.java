@@ -19,6 +19,7 @@ import io.pbft.protocol.governance.Descriptor;
 import io.pbft.protocol.governance.Genesis;
 import io.pbft.protocol.governance.Organization;
 import io.pbft.protocol.membership.Change.Approval;
+import io.pbft.protocol.membership.FeatureLevel;
 import io.pbft.protocol.membership.ParameterValues;
 import io.pbft.support.CliException;
 import io.pbft.support.Exit;
@@ -133,7 +134,8 @@ public final class GenesisCommand extends CommandGroup {
                 throw CliException.usage("cannot build the genesis: " + e.getMessage(), e);
             }
             review.print(spec.commandLine().getErr());
-            jars.forEach(jar -> JarScan.print(Path.of(jar), spec.commandLine().getErr()));
+            jars.forEach(jar -> JarScan.print(
+                    Path.of(jar), FeatureLevel.NEWEST, spec.commandLine().getErr()));
             new TextBlock(
                             TextBlock.Kind.GENESIS,
                             Bytes.utf8(Json.parse(genesis.toJson()).toString()))

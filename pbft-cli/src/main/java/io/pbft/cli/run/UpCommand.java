@@ -182,7 +182,7 @@ public final class UpCommand implements Callable<Integer> {
 
     private int run(ClusterDirectory directory, ClusterConfig cluster, Map<Integer, String> behaviours)
             throws InterruptedException, IOException {
-        services.printWarnings(spec.commandLine().getErr());
+        services.printWarnings(cluster.clusterId(), spec.commandLine().getErr());
         List<ReplicaProcess> running = new ArrayList<>();
         try {
             for (int replica : replicaIds(directory, cluster)) {

@@ -1,6 +1,8 @@
 package io.pbft.cli.service;
 
 import io.pbft.audit.determinism.JarScan;
+import io.pbft.crypto.Digest;
+import io.pbft.protocol.membership.FeatureLevel;
 import io.pbft.protocol.service.JarVersion;
 import io.pbft.replica.StateMachine;
 import io.pbft.replica.kv.KvStateMachine;
@@ -61,9 +63,9 @@ public final class ServiceOptions {
         load(Services.of(new KvStateMachine()));
     }
 
-    /** Prints the warnings of the scan for each jar. */
-    public void printWarnings(PrintWriter err) {
-        ServiceFiles.jarFiles(jarFiles).forEach(file -> JarScan.print(file, err));
+    /** Prints the warnings for each jar at the cluster's initial feature level, which an active jar may still have. */
+    public void printWarnings(Digest clusterId, PrintWriter err) {
+        ServiceFiles.jarFiles(jarFiles).forEach(file -> JarScan.print(file, FeatureLevel.initial(clusterId), err));
     }
 
     /** Returns the earliest version of each service among the pinned jars that were named as files. */
