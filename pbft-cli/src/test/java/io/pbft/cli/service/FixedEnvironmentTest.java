@@ -15,6 +15,7 @@ import io.pbft.crypto.Digest;
 import io.pbft.crypto.Ed25519;
 import io.pbft.protocol.membership.ClusterIds;
 import io.pbft.protocol.membership.JarRules;
+import io.pbft.protocol.service.Format;
 import io.pbft.protocol.service.Query;
 import io.pbft.protocol.service.Service;
 import io.pbft.protocol.service.WorkLimits;
@@ -23,6 +24,7 @@ import io.pbft.replica.driver.ActivationTrial;
 import io.pbft.replica.environment.JarEnvironment;
 import io.pbft.replica.kv.KvStateMachine;
 import io.pbft.replica.limits.WorkMeter;
+import io.pbft.replica.service.Activation;
 import io.pbft.replica.service.JarStore;
 import io.pbft.replica.service.PinnedJar;
 import io.pbft.replica.service.ServiceProvider;
@@ -30,10 +32,13 @@ import io.pbft.replica.service.Services;
 import io.pbft.replica.service.TypedService;
 import io.pbft.testing.InMemoryState;
 import java.io.IOException;
+import java.io.PrintWriter;
+import java.io.StringWriter;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.Locale;
 import java.util.Optional;
+import java.util.Set;
 import java.util.TimeZone;
 import java.util.stream.Collectors;
 import java.util.stream.IntStream;
@@ -75,12 +80,22 @@ class FixedEnvironmentTest {
             Stream.of(1, 1).collect(toMap(n -> n, n -> n)) => java.lang.IllegalStateException
             new HashMap<Integer, Integer>() {{ put(3, 0); super.clear(); super.put(2, 0); put(1, 0); }} => {2=0, 1=0}
             io.pbft.protocol.service.Format.json(Tags.class).encode(new Tags(Set.of(2, 1))).toUtf8() => {"ids":[1,2]}
-            copied("{'rights':['F','A','E','B','D','C']}") => {"rights":["F","A","E","B","D","C"]}
+            decode(Role.class, "{'rights':['F','A','E','B','D','C']}") => Role[rights=[F, A, E, B, D, C]]
+            stored(decode(Role.class, "{'rights':['F','A','E']}").rights()) => {"rights":["A","E","F"]}
+            stored(new HashSet<>(List.of(Right.F, Right.A))) => {"rights":["A","F"]}
+            stored(Stream.of(Right.F, Right.A).collect(toSet())) => {"rights":["A","F"]}
+            stored(new LinkedHashSet<>(List.of(Right.F, Right.A))) => {"rights":["F","A"]}
+            MessageFormat.format("{0,date,HH:mm} {0,time,HH}", 60_000L) => 00:01 00
+            Stream.of(new MessageFormat("{0,time,HH}")).map(f -> f.format(new Long[] {0L})).toList() => [00]
+            withPattern("{0,time,HH}").format(new Long[] {0L}) => 00
+            new HashSet<Integer>(4, 1) {{ add(2); super.add(1); }} + "" + new HashSet<>(4) => [2, 1][]
+            new MessageFormat("{0,date,HH}", Locale.US).format(new Long[] {0L}) => 00
             String.format("%s%%t %tR %<d %2$-3TH|%tH", "$", 60_000L, new Date(0)) => $%t 00:01 60000 00 |00
             new Formatter().format((Locale) null, "%tH %tH %tH", 0L, java.time.LocalTime.NOON, null) => 00 12 null
             String.format("%tH %tH", 0L) => java.util.MissingFormatArgumentException
             ownLineEnding() => ;
             DECODED_AT_START => Tags[ids=[2, 1]]
+            new ArrayList<>(new HashSet<>(IntStream.range(0, 999).boxed().toList())).size() => 999
             new ArrayList<>(Set.copyOf(IntStream.range(0, 999).boxed().toList())).size() => 999
             """.lines().map(line -> line.split(" => ", 2)).toList();
 
@@ -98,9 +113,13 @@ class FixedEnvironmentTest {
             static <T> T decode(Class<T> type, String json) {
                 return io.pbft.protocol.service.Format.json(type).decode(Bytes.utf8(json.replace((char) 39, '"')));
             }
-            static String copied(String json) {
-                Role copy = new Role(new HashSet<>(decode(Role.class, json).rights()));
-                return io.pbft.protocol.service.Format.json(Role.class).encode(copy).toUtf8();
+            static String stored(Set<Right> rights) {
+                return io.pbft.protocol.service.Format.json(Role.class).encode(new Role(rights)).toUtf8();
+            }
+            static java.text.MessageFormat withPattern(String pattern) {
+                var format = new java.text.MessageFormat("");
+                format.applyPattern(pattern);
+                return format;
             }
             static Object ownLineEnding() {
                 var text = new java.io.StringWriter();
@@ -167,12 +186,15 @@ class FixedEnvironmentTest {
     }
 
     private static ActivationTrial activatedAt(int level) throws IOException {
-        PinnedJar jar = PinnedJar.read(file);
+        return activatedAt(level, PinnedJar.read(file), new MemoryStateStore(new MemoryStateStore.Disk()));
+    }
+
+    private static ActivationTrial activatedAt(int level, PinnedJar jar, MemoryStateStore store) {
         ActivationTrial replica = new ActivationTrial(
                 clusterAt(level),
                 List.of(),
                 List.of(),
-                new MemoryStateStore(new MemoryStateStore.Disk()),
+                store,
                 Services.of(new KvStateMachine()).withJars(JarStore.of().add(jar)));
         assertThat(replica.activate(jar.version(), Optional.empty()).failure()).isEmpty();
         replica.activate("pbft-features", level, 6);
@@ -205,7 +227,7 @@ class FixedEnvironmentTest {
 
     @Test
     void substitutesCostAsMuchAsTheOriginals() throws IOException {
-        for (int line : List.of(FORMAT, CASES.size() - 1)) {
+        for (int line : List.of(FORMAT, CASES.size() - 2, CASES.size() - 1)) {
             assertThat(call(activatedAt(6), line).usage())
                     .isEqualTo(call(activatedAt(5), line).usage());
         }
@@ -260,12 +282,36 @@ class FixedEnvironmentTest {
                         second -> assertThat(second).contains("new Date creates a value"));
     }
 
+    @Test
+    void trialComputesTheSameKeysAsAReplica(@TempDir Path temp) throws IOException {
+        String key = "r -> decode(Tags.class, \"{'ids':[2,1]}\").ids().iterator().next(), A, B";
+        PinnedJar jar = TableJars.of(temp, 1, "/*members*/", MEMBERS, "Row::id, A, B", key);
+        MemoryStateStore store = new MemoryStateStore(new MemoryStateStore.Disk());
+        activatedAt(6, jar, store).apply(Service.prefix("shop").concat(Bytes.utf8("put 2 0")));
+        assertThat(Activation.decodeAll(jar.newProvider(6), 6, store.state())).isOne();
+    }
+
+    @Test
+    void localClusterWarnsAtItsInitialLevel() {
+        ServiceOptions services = new ServiceOptions();
+        services.add(file);
+        for (int level : List.of(5, 6)) {
+            StringWriter err = new StringWriter();
+            services.printWarnings(clusterAt(level), new PrintWriter(err));
+            assertThat(err.toString().contains("Set.of has")).as(err.toString()).isEqualTo(level == 5);
+        }
+    }
+
     public record Price() implements Query<String> {}
 
+    public record Tags(Set<Integer> ids) {}
+
     public static final class Prices extends TypedService {
+        @SuppressWarnings("deprecation")
         public Prices() {
             super("prices");
-            onQuery(Price.class, (price, view) -> String.format("%.1f", 1.5));
+            Tags tags = Format.json(Tags.class).decode(Bytes.utf8("{\"ids\":[2,1]}"));
+            onQuery(Price.class, (price, view) -> String.format("%.1f %s", 1.5, tags.ids()));
         }
     }
 
@@ -273,7 +319,7 @@ class FixedEnvironmentTest {
     void unitTestOfTheStarterHasTheSameEnvironment() {
         TypedService service =
                 (TypedService) PinnedJar.ofClass("prices", 1, Prices.class).newProvider();
-        assertThat(new InMemoryState().call(service, new Price())).isEqualTo("1.5");
+        assertThat(new InMemoryState().call(service, new Price())).isEqualTo("1.5 [2, 1]");
     }
 
     public static final class Keys implements ServiceProvider {
