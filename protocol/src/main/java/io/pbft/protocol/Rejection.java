@@ -4,7 +4,7 @@ package io.pbft.protocol;
 public enum Rejection {
     /** The sender is not in the configuration, or its kind of node may not send this message. */
     WRONG_SENDER,
-    /** The signer of a statement is not in the configuration. */
+    /** The signer of a statement, or the key that signed a forwarded request, is not in the configuration. */
     UNKNOWN_SIGNER,
     /** A signature is not valid for this signer, statement and cluster. */
     BAD_SIGNATURE,

@@ -442,7 +442,12 @@ public final class Verifier {
             throw new ValidationFailure(
                     Rejection.UNKNOWN_SIGNER, "REQUEST by " + client + ", whom not all replicas know now");
         }
-        PublicKey key = findSigningKey(signed, known).orElseThrow(() -> badSignature(signed));
+        // A correct replica can forward a request whose key has just changed, so it is not blamed for the signature.
+        PublicKey key = findSigningKey(signed, known)
+                .orElseThrow(() -> from.isClient()
+                        ? badSignature(signed)
+                        : new ValidationFailure(
+                                Rejection.UNKNOWN_SIGNER, "a forwarded REQUEST without a current key of " + client));
         if (ApprovalVerifier.countChecks(signed.statement()) > ApprovalVerifier.CHECKS_MAX) {
             throw new ValidationFailure(
                     Rejection.BAD_REQUEST, "more than " + ApprovalVerifier.CHECKS_MAX + " approvals and keys");

@@ -201,7 +201,8 @@ class VerifierTest {
             accepted(CLIENT, request);
             accepted(REPLICA, request);
             rejected(NodeId.client(0), request, Rejection.WRONG_SENDER);
-            rejected(REPLICA, flipped(request), Rejection.BAD_SIGNATURE);
+            rejected(CLIENT, flipped(request), Rejection.BAD_SIGNATURE);
+            rejected(REPLICA, flipped(request), Rejection.UNKNOWN_SIGNER);
             rejected(new Request(2, 1, 1, 1, -1, List.of(Bytes.EMPTY)), Rejection.UNKNOWN_SIGNER);
         }
 

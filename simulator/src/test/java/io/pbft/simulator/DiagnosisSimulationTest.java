@@ -125,6 +125,23 @@ class DiagnosisSimulationTest {
         assertThat(doctor.latest().findings()).isEmpty();
     }
 
+    /** Replica 3 forwards a request to replica 1, which has already replaced the client's key. */
+    @Test
+    void forwardedRequestWithAReplacedKeyBlamesNoReplica() {
+        SimOptions options = SwarmGenerator.generate(188, SimOptions.defaults());
+
+        SimulatedDoctor doctor = run(options, Reporting.ACCUSING, options.faultyReplicas());
+
+        assertThat(doctor.replicas
+                        .get(1)
+                        .diagnostics()
+                        .orElseThrow()
+                        .counters()
+                        .rejectionsBySender()
+                        .get("replica-3"))
+                .containsOnlyKeys("UNKNOWN_SIGNER");
+    }
+
     @Test
     @Tag("seeded")
     void diagnosisIsConsistentInCampaignSeeds() {
