@@ -13,13 +13,16 @@ import io.pbft.replica.service.Services;
 import io.pbft.support.CliException;
 import io.pbft.support.jar.ServiceFiles;
 import io.pbft.support.jar.ServiceJar;
+import java.io.IOException;
 import java.io.PrintWriter;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.HashMap;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
+import java.util.Set;
 import java.util.TreeMap;
 import java.util.function.BinaryOperator;
 import java.util.stream.Stream;
@@ -65,7 +68,20 @@ public final class ServiceOptions {
 
     /** Prints the warnings for each jar at the cluster's initial feature level, which an active jar may still have. */
     public void printWarnings(Digest clusterId, PrintWriter err) {
-        ServiceFiles.jarFiles(jarFiles).forEach(file -> JarScan.print(file, FeatureLevel.initial(clusterId), err));
+        Set<JarVersion> scanned = new HashSet<>();
+        for (Path file : ServiceFiles.jarFiles(jarFiles)) {
+            if (!isCopy(file, scanned)) {
+                JarScan.print(file, FeatureLevel.initial(clusterId), err);
+            }
+        }
+    }
+
+    private static boolean isCopy(Path file, Set<JarVersion> scanned) {
+        try {
+            return PinnedJar.isPinned(file) && !scanned.add(PinnedJar.read(file).version());
+        } catch (IOException reportedByTheScan) {
+            return false;
+        }
     }
 
     /** Returns the earliest version of each service among the pinned jars that were named as files. */

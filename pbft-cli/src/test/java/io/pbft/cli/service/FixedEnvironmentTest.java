@@ -34,6 +34,7 @@ import io.pbft.testing.InMemoryState;
 import java.io.IOException;
 import java.io.PrintWriter;
 import java.io.StringWriter;
+import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.Locale;
@@ -300,6 +301,17 @@ class FixedEnvironmentTest {
             services.printWarnings(clusterAt(level), new PrintWriter(err));
             assertThat(err.toString().contains("Set.of has")).as(err.toString()).isEqualTo(level == 5);
         }
+    }
+
+    @Test
+    void localClusterWarnsOnceAboutCopiesOfAJar(@TempDir Path jars) throws IOException {
+        Files.copy(file, jars.resolve("copy.jar"));
+        ServiceOptions services = new ServiceOptions();
+        services.add(file);
+        services.add(jars);
+        StringWriter err = new StringWriter();
+        services.printWarnings(clusterAt(5), new PrintWriter(err));
+        assertThat(err.toString()).contains("Set.of has").doesNotContain("copy.jar");
     }
 
     public record Price() implements Query<String> {}
