@@ -16,6 +16,7 @@ import io.pbft.client.ReadMode;
 import io.pbft.crypto.Bytes;
 import io.pbft.crypto.Digest;
 import io.pbft.crypto.NativeProvider;
+import io.pbft.protocol.Place;
 import io.pbft.protocol.kv.KvOperation;
 import io.pbft.protocol.kv.KvResult;
 import io.pbft.replica.driver.ReplayDriver;
@@ -55,7 +56,7 @@ import picocli.CommandLine.Spec;
             "Each line has one object. Binary data is encoded in Base64.",
             "A live export may or may not include concurrent writes. Use --backup for a consistent snapshot.",
             "--table writes a consistent snapshot with one row per line, in no particular order. It reads --backup, or"
-                    + " else a running replica in D. It prints the snapshot's position for 'pbft watch --after'."
+                    + " else a running replica in D."
         },
         footer = {
             "Examples:",
@@ -121,10 +122,13 @@ public final class ExportCommand implements Callable<Integer> {
             if (changes || !prefix.isEmpty()) {
                 throw CliException.usage("--table accepts neither --changes nor a PREFIX");
             }
-            out.println(table.write(
+            Place position = table.write(
                     backup.isPresent() ? this::readBackup : this::readReplica,
-                    spec.commandLine().getErr()));
-            requireNoWriteError(out);
+                    spec.commandLine().getErr());
+            if (table.printsPosition) {
+                out.println(position);
+                requireNoWriteError(out);
+            }
             return Exit.OK;
         }
         Bytes beginning = ArgumentBytes.toBytes(prefix);

@@ -41,6 +41,11 @@ final class TableExport {
             description = "The new file for the rows. It appears only once it is complete.")
     private Path file;
 
+    @Option(
+            names = "--print-position",
+            description = "Print the position of the rows to standard output, for 'pbft watch --after'.")
+    boolean printsPosition;
+
     private final Set<String> tables = new TreeSet<>();
     private final Map<Integer, Long> rowsByVersion = new TreeMap<>();
     private Place position = Place.START;

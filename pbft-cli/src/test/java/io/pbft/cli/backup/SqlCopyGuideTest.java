@@ -95,7 +95,15 @@ class SqlCopyGuideTest {
             });
             Eventually.holds("the table has rows", () -> writes.size() > 8);
             Path rows = dir.resolve("rows");
-            String position = run("export", "--dir", dir, "--service=bank", "--table=accounts", "--out", rows)
+            String position = run(
+                            "export",
+                            "--dir",
+                            dir,
+                            "--service=bank",
+                            "--table=accounts",
+                            "--out",
+                            rows,
+                            "--print-position")
                     .strip();
             writesMax = writes.size() / 4 * 4 + 40;
             load.join();
