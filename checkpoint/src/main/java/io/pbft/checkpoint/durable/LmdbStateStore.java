@@ -125,7 +125,8 @@ public final class LmdbStateStore implements StateStore {
         this.writer = new StateWriterThread(callbackExecutor, onFailure);
         this.currentReader = new CurrentCheckpointReader(databases);
         this.writerTables = new StateTables(databases);
-        this.reclaimer = new SpaceReclaimer(env, writerTables, this::growMap, currentReader::refresh);
+        this.reclaimer = new SpaceReclaimer(
+                env, writerTables, new DiskSpaceReserve(env.directory()), this::growMap, currentReader::refresh);
         this.corruptRecords = new CorruptRecordRefetcher(env, writerTables, this::growMap, currentReader::refresh);
         this.overlay = new WriteOverlay(currentReader);
         this.staging = new StagingArea(writer::submit, this::writeStagedNodes);

@@ -68,10 +68,15 @@ final class SpaceReclaimer {
      * @param growMap enlarges the map while no read transaction is open
      * @param refreshReader moves the long-lived read transaction to the last commit
      */
-    SpaceReclaimer(LmdbEnvironment env, StateTables tables, Consumer<Runnable> growMap, Runnable refreshReader) {
+    SpaceReclaimer(
+            LmdbEnvironment env,
+            StateTables tables,
+            DiskSpaceReserve reserve,
+            Consumer<Runnable> growMap,
+            Runnable refreshReader) {
         this.env = env;
         this.tables = tables;
-        this.reserve = new DiskSpaceReserve(env.directory());
+        this.reserve = reserve;
         this.growMap = growMap;
         this.refreshReader = refreshReader;
     }
@@ -176,7 +181,7 @@ final class SpaceReclaimer {
         unreclaimedBytes = Math.min(unreclaimedBytes, garbageBytes());
         if (availableBytes() < bytes + headroom
                 && garbageBytes() - unreclaimedBytes > env.fileBytes() / MIN_GARBAGE_DIVISOR) {
-            reclaimSpace(bytes + 2 * headroom, FULL_DISK_SWEEP_FACTOR * (bytes + headroom));
+            reclaimSpace(() -> availableBytes() >= bytes + 2 * headroom, FULL_DISK_SWEEP_FACTOR * (bytes + headroom));
         }
     }
 
@@ -229,15 +234,17 @@ final class SpaceReclaimer {
             tables.putCheckpoints(txn, retained);
             tables.nodeLog().deleteBlocksAfter(txn, retained.lastAddress());
         });
-        // The spare pages did not suffice, for example because a block needs consecutive ones.
-        reclaimSpace(availableBytes() + bytes + headroomBytes(), Long.MAX_VALUE);
+        // The spare pages did not suffice, for example because a block needs consecutive ones. The disk's free space
+        // does not measure progress, because other programs change it, and a quota or file size limit may deny its use.
+        long usedBytesMax = env.read(tables::usedBytes) - bytes - headroomBytes();
+        reclaimSpace(() -> env.read(tables::usedBytes) <= usedBytesMax, Long.MAX_VALUE);
     }
 
-    /** Sweeps, and then moves the oldest records until {@code wanted} bytes are spare or the whole log has moved. */
-    private void reclaimSpace(long wanted, long sweepBytes) {
+    /** Sweeps, and then moves the oldest records until {@code isEnough} is true or the whole log has moved. */
+    private void reclaimSpace(BooleanSupplier isEnough, long sweepBytes) {
         commitAndFreePages(txn -> sweep(txn, tables.checkpoints(txn), sweepBytes));
         long end = env.read(tables.nodeLog()::nextBlock);
-        while (availableBytes() < wanted) {
+        while (!isEnough.getAsBoolean()) {
             long bytes = Math.min(MOVE_BYTES_MAX, (reusableBytes() + reserve.diskFreeBytes()) / MOVES_IN_HEADROOM);
             if (garbageBytes() < env.fileBytes() / MIN_GARBAGE_DIVISOR
                     || env.read(tables::checkpoints).oldestBlock() >= end

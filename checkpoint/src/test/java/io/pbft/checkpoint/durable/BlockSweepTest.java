@@ -43,7 +43,7 @@ class BlockSweepTest {
                 env,
                 tables,
                 new StateInstaller(env, tables, part, Runnable::run, () -> {}),
-                new SpaceReclaimer(env, tables, Runnable::run, () -> {}),
+                new SpaceReclaimer(env, tables, new DiskSpaceReserve(folder), Runnable::run, () -> {}),
                 part.bytes(),
                 Runnable::run);
     }
