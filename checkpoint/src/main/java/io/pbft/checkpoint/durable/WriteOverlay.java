@@ -121,7 +121,7 @@ final class WriteOverlay implements State {
 
     /** Returns the keys that were written since the last checkpoint, in ascending order. */
     Iterator<Bytes> writtenKeys() {
-        return currentWriteSet.keysFrom(Bytes.EMPTY);
+        return currentWriteSet.keysFrom(Bytes.EMPTY, Bytes.EMPTY);
     }
 
     int emptyRangeCount() {
@@ -244,7 +244,7 @@ final class WriteOverlay implements State {
         Bytes readFrom(Bytes first) {
             skipToKey = null;
             pendingKeys.clear();
-            pendingSets.forEach(set -> queueNextKey(set.keysFrom(first)));
+            pendingSets.forEach(set -> queueNextKey(set.keysFrom(prefix, first)));
             durableState.scan(
                     StateTree.prefixedKey(StateTree.APPLICATION_KEYSPACE, prefix),
                     StateTree.prefixedKey(StateTree.APPLICATION_KEYSPACE, first),

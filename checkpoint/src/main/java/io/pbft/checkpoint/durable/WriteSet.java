@@ -4,8 +4,10 @@ import io.pbft.checkpoint.nodelog.Change;
 import io.pbft.crypto.Bytes;
 import java.util.ArrayList;
 import java.util.Arrays;
+import java.util.HashMap;
 import java.util.Iterator;
 import java.util.List;
+import java.util.Map;
 import java.util.TreeSet;
 import org.jspecify.annotations.Nullable;
 
@@ -17,6 +19,9 @@ import org.jspecify.annotations.Nullable;
 final class WriteSet {
     private static final int CAPACITY_MIN = 16;
 
+    /** Each prefix costs one pass over the changes, so it is cheaper to sort all keys than to track more prefixes. */
+    static final int SCANNED_PREFIXES_MAX = 16;
+
     /** The changes and their hashes, in the order in which their keys were first written. */
     private final List<Change> changes = new ArrayList<>();
 
@@ -25,8 +30,16 @@ final class WriteSet {
     /** One plus the position of a change, or 0 for a free slot. At most half of the slots are used. */
     private int[] slots = new int[2 * CAPACITY_MIN];
 
-    /** The keys in ascending order. Created by the first scan, because most services never scan. */
-    private @Nullable TreeSet<Bytes> sortedKeys;
+    /**
+     * The keys that scans have needed, in ascending order. Sorting a key costs more than the rest of its write, and
+     * every replica scans a few prefixes for its status, so only a scan adds keys, and only those with its prefix.
+     */
+    private final TreeSet<Bytes> sortedKeys = new TreeSet<>();
+
+    /** For each scanned prefix, the number of changes whose keys with that prefix are in {@link #sortedKeys}. */
+    private final Map<Bytes, Integer> sortedChangeCounts = new HashMap<>();
+
+    private long examinedKeyCount;
 
     List<Change> changes() {
         return changes;
@@ -64,9 +77,6 @@ final class WriteSet {
         if (changes.size() == hashes.length) {
             grow();
         }
-        if (sortedKeys != null) {
-            sortedKeys.add(key.compact());
-        }
         return null;
     }
 
@@ -88,19 +98,33 @@ final class WriteSet {
         Bytes key = changes.get(last).keyWithoutKeyspace();
         slots[findSlot(hashes[last], key)] = 0;
         changes.remove(last);
-        if (sortedKeys != null) {
-            sortedKeys.remove(key);
-        }
+        sortedKeys.remove(key);
+        sortedChangeCounts.replaceAll((prefix, count) -> Math.min(count, last));
     }
 
-    /** Returns the keys from {@code first} on, in ascending order. */
-    Iterator<Bytes> keysFrom(Bytes first) {
-        if (sortedKeys == null) {
-            sortedKeys = new TreeSet<>();
-            for (Change change : changes) {
-                sortedKeys.add(change.keyWithoutKeyspace().compact());
+    /** Returns the keys from {@code first} on, in ascending order. Keys without the prefix may be missing. */
+    Iterator<Bytes> keysFrom(Bytes prefix, Bytes first) {
+        if (sortedChangeCounts.size() > SCANNED_PREFIXES_MAX) {
+            sortedChangeCounts.clear();
+            sortedChangeCounts.put(Bytes.EMPTY, 0);
+        }
+        Bytes sorted = sortedChangeCounts.containsKey(Bytes.EMPTY) ? Bytes.EMPTY : prefix;
+        for (int position = sortedChangeCounts.getOrDefault(sorted, 0); position < changes.size(); position++) {
+            Bytes key = changes.get(position).keyWithoutKeyspace();
+            examinedKeyCount++;
+            if (key.startsWith(sorted)) {
+                sortedKeys.add(key.compact());
             }
         }
+        sortedChangeCounts.put(sorted.compact(), changes.size());
         return sortedKeys.tailSet(first, true).iterator();
+    }
+
+    int sortedKeyCount() {
+        return sortedKeys.size();
+    }
+
+    long examinedKeyCount() {
+        return examinedKeyCount;
     }
 }
