@@ -3,6 +3,7 @@ package io.pbft.checkpoint.nodelog;
 import io.pbft.checkpoint.tree.StateTree;
 import io.pbft.crypto.Bytes;
 import io.pbft.crypto.Digest;
+import java.util.Arrays;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 
@@ -51,6 +52,10 @@ public final class Change {
 
     Bytes key() {
         return Bytes.wrap(packedKeyValue).view(0, keyEnd);
+    }
+
+    boolean hasKey(byte[] source, int from, int to) {
+        return Arrays.equals(packedKeyValue, 0, keyEnd, source, from, to);
     }
 
     /** Returns the value, or null for a deletion. */

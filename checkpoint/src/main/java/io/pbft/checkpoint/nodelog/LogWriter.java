@@ -22,6 +22,7 @@ public final class LogWriter {
     private final ByteBuffer defaultBuffer = ByteBuffer.allocate(NodeLog.BLOCK_BYTES);
     private ByteBuffer buffer = defaultBuffer;
     private long currentBlock;
+    private long hashedBytes;
 
     public LogWriter(NodeLog log, LmdbEnvironment.SplitTransaction transaction) {
         this.log = log;
@@ -36,7 +37,13 @@ public final class LogWriter {
 
     /** Appends a node, as a patch to {@code base} if that is given and the patch is small. */
     NodeRef append(StoredNode node, StoredNode.@Nullable BaseRecord base) {
-        Digest digest = Digest.of(node.contentWithoutLinks());
+        Bytes content = node.contentWithoutLinks();
+        hashedBytes += content.size();
+        return append(node, base, Digest.of(content));
+    }
+
+    /** Appends a node whose digest is known. */
+    NodeRef append(StoredNode node, StoredNode.@Nullable BaseRecord base, Digest digest) {
         int checksum = LogRecord.checksum(node.body(), node.linkCount(), digest);
         byte[] patch = base == null ? null : NodePatch.diff(base, node);
         if (base != null && patch != null) {
@@ -68,6 +75,11 @@ public final class LogWriter {
         long address = NodeLog.address(currentBlock, buffer.position());
         record.write(buffer);
         return address;
+    }
+
+    /** Returns the size of the nodes that this writer has hashed. */
+    long hashedBytes() {
+        return hashedBytes;
     }
 
     /** Returns the block that the next record may go to. */

@@ -261,6 +261,28 @@ final class StoredNode {
         return null;
     }
 
+    /**
+     * Applies changes to a leaf without large values, or returns null unless each change overwrites a value with one of
+     * equal size. In that case no entry moves, so none is decoded. The changes must be in the order of the entries.
+     */
+    @Nullable
+    StoredNode withValuesOfEqualSize(List<Change> changes) {
+        byte[] changed = body;
+        int at = LEAF_HEADER_BYTES;
+        for (Change change : changes) {
+            while (at < body.length && !change.hasKey(body, at + Short.BYTES, keyEnd(at))) {
+                at = itemEnd(at, bodyView.getInt(keyEnd(at)));
+            }
+            Bytes value = change.value();
+            if (at == body.length || value == null || value.size() != bodyView.getInt(keyEnd(at))) {
+                return null;
+            }
+            changed = changed == body ? body.clone() : changed;
+            value.copyTo(changed, keyEnd(at) + Integer.BYTES);
+        }
+        return new StoredNode(changed, 0, null);
+    }
+
     private int keyEnd(int at) {
         return at + Short.BYTES + (bodyView.getInt(at) >>> Short.SIZE);
     }

@@ -4,6 +4,7 @@ import io.pbft.checkpoint.tree.StateTree;
 import io.pbft.crypto.Bytes;
 import io.pbft.crypto.Digest;
 import java.util.ArrayList;
+import java.util.Arrays;
 import java.util.List;
 import java.util.Objects;
 import java.util.function.Consumer;
@@ -20,8 +21,15 @@ public final class TreeUpdate {
 
     private static final StoredNode EMPTY_LEAF = StoredNode.leaf(List.of());
 
-    /** A node that is not written yet, because its parent may still absorb it, and the record that it replaces. */
-    private record UnwrittenNode(StoredNode node, StoredNode.@Nullable BaseRecord base) {}
+    /**
+     * A node that is not written yet, because its parent may still absorb it, and the record that it replaces.
+     *
+     * @param digest known if cleaning has only moved the node, because links are not hashed
+     */
+    private record UnwrittenNode(
+            StoredNode node,
+            StoredNode.@Nullable BaseRecord base,
+            @Nullable Digest digest) {}
 
     private final StoredTree tree;
     private final LogWriter log;
@@ -90,7 +98,8 @@ public final class TreeUpdate {
         liveBytesAdded -= ref == null ? 0 : node.liveBytes();
         changedNodeBytes += changes.isEmpty() ? 0 : node.body().length;
         boolean patchable = base != null && NodeLog.blockOf(base.address()) >= cleaningPolicy.mayMoveBeforeBlock();
-        return new UnwrittenNode(updated == null ? node : updated, patchable ? base : null);
+        Digest digest = ref != null && changes.isEmpty() ? ref.digest() : null;
+        return new UnwrittenNode(updated == null ? node : updated, patchable ? base : null, digest);
     }
 
     private Bytes path(int depth) {
@@ -99,7 +108,8 @@ public final class TreeUpdate {
 
     private NodeRef write(UnwrittenNode draft) {
         liveBytesAdded += draft.node().liveBytes();
-        return log.append(draft.node(), draft.base());
+        Digest digest = draft.digest();
+        return digest == null ? log.append(draft.node(), draft.base()) : log.append(draft.node(), draft.base(), digest);
     }
 
     private @Nullable StoredNode updateInner(StoredNode node, int depth, List<Change> changes, boolean cleans) {
@@ -157,6 +167,10 @@ public final class TreeUpdate {
     }
 
     private @Nullable StoredNode updateLeaf(StoredNode leaf, int depth, List<Change> changes, boolean cleans) {
+        StoredNode overwritten = leaf.linkCount() == 0 ? leaf.withValuesOfEqualSize(changes) : null;
+        if (overwritten != null) {
+            return Arrays.equals(overwritten.body(), leaf.body()) ? null : overwritten;
+        }
         List<EncodedLeafEntry> items = leaf.items();
         boolean changed = cleans && leaf.linkCount() > 0 && moveValues(items, depth, changes);
         List<Change> inserted = new ArrayList<>();
@@ -268,7 +282,7 @@ public final class TreeUpdate {
         for (int step = 0, from = 0; step < StateTree.FANOUT; from += counts[step++]) {
             if (counts[step] > 0) {
                 children[step] = write(new UnwrittenNode(
-                        buildSubtree(items.subList(from, from + counts[step]), depth + 1), null));
+                        buildSubtree(items.subList(from, from + counts[step]), depth + 1), null, null));
             }
         }
         return StoredNode.inner(children);
