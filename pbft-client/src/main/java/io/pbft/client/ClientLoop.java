@@ -25,6 +25,7 @@ import io.pbft.protocol.Sealer;
 import io.pbft.protocol.Verifier;
 import io.pbft.protocol.codec.Codec;
 import io.pbft.protocol.codec.CompactReplyCodec;
+import io.pbft.protocol.codec.ProvenReplies;
 import io.pbft.protocol.message.Message;
 import io.pbft.protocol.message.Signed;
 import io.pbft.protocol.message.client.ReadReply;
@@ -123,6 +124,7 @@ final class ClientLoop implements Network.Listener, Following.SubscriptionContro
     // The remaining fields are confined to the loop thread.
     private final Effects effects = new Effects();
     private final CallTracker calls;
+    private final ProvenReplies provenReplies = new ProvenReplies();
     private final Map<Long, Signed<Request>> signedRequests = new HashMap<>();
     /** The replicas that were sent a request since {@link #signedRequests} was last empty. */
     private final BitSet contactedReplicas = new BitSet();
@@ -519,7 +521,7 @@ final class ClientLoop implements Network.Listener, Following.SubscriptionContro
         }
         Message message;
         try {
-            message = CompactReplyCodec.decode(frame, core::needsReply);
+            message = CompactReplyCodec.decode(frame, core::needsReply, provenReplies);
         } catch (MalformedMessage e) {
             logInvalidFrame(replica, String.valueOf(e.getMessage()));
             return;
@@ -541,7 +543,7 @@ final class ClientLoop implements Network.Listener, Following.SubscriptionContro
             unconfirmedEraReplies.add(replica, frame);
             return;
         }
-        VerifierResult verdict = verifier.verify(NodeId.replica(replica), message);
+        VerifierResult verdict = verifier.verify(NodeId.replica(replica), message, provenReplies);
         if (verdict instanceof VerifierResult.Accepted accepted) {
             stepCore(new Input.Received(accepted.message()));
         } else if (clusterTracker.isFromLaterEra(message)) {

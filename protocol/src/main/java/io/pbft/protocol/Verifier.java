@@ -8,6 +8,7 @@ import io.pbft.crypto.SignatureScheme;
 import io.pbft.crypto.internal.MerklePathCache;
 import io.pbft.protocol.NodeId.Kind;
 import io.pbft.protocol.codec.Codec;
+import io.pbft.protocol.codec.ProvenReplies;
 import io.pbft.protocol.codec.SigningPayload;
 import io.pbft.protocol.membership.LearnerIds;
 import io.pbft.protocol.membership.RecoveryAgentIds;
@@ -234,6 +235,19 @@ public final class Verifier {
             }
             PublicKey key = checkMessage(from, message);
             return new VerifierResult.Accepted(new Verified<>(from, message, key));
+        } catch (ValidationFailure e) {
+            return e.verdict();
+        }
+    }
+
+    /** Works like {@link #verify(NodeId, Message)}, but does not hash the items of a proven reply again. */
+    public VerifierResult verify(NodeId from, Message message, ProvenReplies proven) {
+        if (!(message instanceof Reply reply && proven.contains(reply) && validator.isKnownNode(from))) {
+            return verify(from, message);
+        }
+        try {
+            checkReplyExceptHashes(from, reply);
+            return new VerifierResult.Accepted(new Verified<>(from, message, null));
         } catch (ValidationFailure e) {
             return e.verdict();
         }
@@ -505,10 +519,9 @@ public final class Verifier {
     }
 
     /** A reply counts for the replica that signed its root, regardless of the sender (rule: signed replies). */
-    private void checkReply(NodeId from, Reply reply) {
+    private void checkReplyExceptHashes(NodeId from, Reply reply) {
         checkSender(Kind.REPLICA, from, reply);
-        ReplyRoot root = reply.root().statement();
-        validator.checkStatement(root);
+        validator.checkStatement(reply.root().statement());
         int previous = -1;
         for (Reply.Item item : reply.items()) {
             if (item.index() <= previous) {
@@ -523,6 +536,11 @@ public final class Verifier {
             }
         }
         checkSignature(reply.root());
+    }
+
+    private void checkReply(NodeId from, Reply reply) {
+        checkReplyExceptHashes(from, reply);
+        ReplyRoot root = reply.root().statement();
         MerklePathCache paths = new MerklePathCache();
         Optional<Digest> signed = Optional.of(root.root());
         for (Reply.Item item : reply.items()) {

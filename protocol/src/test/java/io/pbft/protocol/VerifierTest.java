@@ -7,6 +7,8 @@ import io.pbft.crypto.Digest;
 import io.pbft.crypto.MerkleTree;
 import io.pbft.crypto.Signature;
 import io.pbft.protocol.codec.Codec;
+import io.pbft.protocol.codec.CompactReplyCodec;
+import io.pbft.protocol.codec.ProvenReplies;
 import io.pbft.protocol.message.Batch;
 import io.pbft.protocol.message.BatchBody;
 import io.pbft.protocol.message.BatchFetch;
@@ -46,8 +48,10 @@ import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.Collections;
 import java.util.List;
+import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
+import java.util.function.Function;
 import org.junit.jupiter.api.Nested;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -687,6 +691,31 @@ class VerifierTest {
             rejected(from, new Reply(root, List.of(good, good)), Rejection.NOT_ASCENDING);
             rejected(from, new Reply(flipped(root), List.of(good)), Rejection.BAD_SIGNATURE);
             rejected(CLIENT, new Reply(root, List.of(good)), Rejection.WRONG_SENDER);
+        }
+
+        /** A client decodes and verifies the replies of all replicas with one {@link ProvenReplies}. */
+        @Test
+        void provenItemsExcuseNoOtherFaultOfACompactReply() {
+            ProvenReplies proven = new ProvenReplies();
+            Function<Reply, VerifierResult> receive = reply -> verifier.verify(
+                    REPLICA, CompactReplyCodec.decode(CompactReplyCodec.encode(reply), any -> true, proven), proven);
+            Item first = item(1, Optional.of(result));
+            List<Item> good = List.of(first, item(2, Optional.of(result)));
+            Map<Reply, Rejection> faults = Map.of(
+                    new Reply(flipped(root), good),
+                    Rejection.BAD_SIGNATURE,
+                    new Reply(cluster.sign(new ReplyRoot(0, OTHER, leaves.size(), 3)), good),
+                    Rejection.BAD_PATH,
+                    new Reply(root, List.of(first, new Item(leaf(1, 9), first.result(), 2, tree.path(2)))),
+                    Rejection.BAD_PATH,
+                    new Reply(root, List.of(first, item(2, Optional.of(Bytes.utf8("lie"))))),
+                    Rejection.DIGEST_MISMATCH);
+            // The faulty replies arrive both before and after the correct one.
+            for (int round = 0; round < 2; round++) {
+                faults.forEach((reply, reason) -> assertThat(((VerifierResult.Rejected) receive.apply(reply)).reason())
+                        .isEqualTo(reason));
+                assertThat(receive.apply(new Reply(root, good))).isInstanceOf(VerifierResult.Accepted.class);
+            }
         }
 
         @Test

@@ -97,20 +97,31 @@ public final class CompactReplyCodec {
      * @throws MalformedMessage if {@code frame} is neither
      */
     public static Message decode(Bytes frame) {
-        return decode(frame, reply -> true);
+        return decode(frame, reply -> true, new ProvenReplies());
     }
 
     /**
      * Works like {@link #decode(Bytes)}, but neither reads nor hashes the proof of a compact reply that the caller will discard.
-     * {@code isNeeded} receives the reply with empty paths, which is also the result if it returns false.
+     * {@code isNeeded} receives a reply whose paths may be empty, which is also the result if it returns false.
+     *
+     * @param proven supplies the items if a different replica has sent the same ones, and records new items
      */
-    public static Message decode(Bytes frame, Predicate<Reply> isNeeded) {
+    public static Message decode(Bytes frame, Predicate<Reply> isNeeded, ProvenReplies proven) {
         if (frame.isEmpty() || frame.get(0) != CODE) {
             return Codec.decode(frame);
         }
         WireReader in = new WireReader(frame);
         in.rawByte("type");
         Signed<ReplyRoot> root = StatementCodec.readSignedReplyRoot(in);
+        Bytes encoding = frame.view(frame.size() - in.remaining(), frame.size());
+        List<Reply.Item> known = proven.find(root.statement(), encoding);
+        if (known != null) {
+            Reply reply = new Reply(root, known);
+            if (!isNeeded.test(reply)) {
+                proven.remove(root.statement());
+            }
+            return reply;
+        }
         int size = root.statement().leaves();
         int count = in.elementCount("items", ITEMS_MAX, 1 + Digest.SIZE);
         List<Reply.Item> items = new ArrayList<>(count);
@@ -140,7 +151,9 @@ public final class CompactReplyCodec {
             Reply.Item item = items.get(i);
             items.set(i, new Reply.Item(item.leaf(), item.result(), item.index(), paths.get(i)));
         }
-        return new Reply(root, items);
+        Reply reply = new Reply(root, items);
+        proven.addIfValid(reply, encoding, leafHashes.get(0));
+        return reply;
     }
 
     /** Reads the item that follows {@code earlier}. Its path is still empty. */

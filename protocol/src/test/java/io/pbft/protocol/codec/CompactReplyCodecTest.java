@@ -78,9 +78,46 @@ class CompactReplyCodecTest {
     @Test
     void unneededReplyGetsNoPaths() {
         Reply reply = reply(100, i -> i < 50, i -> OK, false);
-        Reply decoded = (Reply) CompactReplyCodec.decode(CompactReplyCodec.encode(reply), unused -> false);
+        Reply decoded =
+                (Reply) CompactReplyCodec.decode(CompactReplyCodec.encode(reply), unused -> false, new ProvenReplies());
         assertThat(decoded.root()).isEqualTo(reply.root());
         assertThat(decoded.items()).hasSize(50).allMatch(item -> item.path().isEmpty());
+    }
+
+    private static Reply receive(Reply reply, boolean needed, ProvenReplies proven) {
+        return (Reply) CompactReplyCodec.decode(CompactReplyCodec.encode(reply), unused -> needed, proven);
+    }
+
+    @Test
+    void equalReplyOfASecondReplicaReusesTheProvenItems() {
+        ProvenReplies proven = new ProvenReplies();
+        Reply sent = reply(100, i -> i < 50, i -> Bytes.utf8("r" + i / 2), true);
+        ReplyRoot tree = sent.root().statement();
+        Reply other = new Reply(
+                new Signed<>(
+                        new ReplyRoot(1, tree.root(), tree.leaves(), 3),
+                        sent.root().signature()),
+                sent.items());
+        Reply first = receive(sent, true, proven);
+        Reply second = receive(other, true, proven);
+        assertThat(second).isEqualTo(other);
+        assertThat(second.items()).isSameAs(first.items());
+        assertThat(proven.contains(second)).isTrue();
+        assertThat(proven.contains(sent)).as("paths that it did not compute").isFalse();
+        receive(other, false, proven);
+        assertThat(proven.contains(second)).as("after the operations completed").isFalse();
+    }
+
+    @Test
+    void provenRepliesAreBoundedInNumberAndSize() {
+        ProvenReplies proven = new ProvenReplies();
+        List<Reply> received = IntStream.range(2, 30)
+                .mapToObj(size -> receive(reply(size, i -> true, i -> OK, false), true, proven))
+                .toList();
+        assertThat(received).filteredOn(proven::contains).hasSize(ProvenReplies.ENTRIES_MAX);
+        Bytes large = Bytes.wrap(new byte[ProvenReplies.ENCODING_BYTES_MAX / 2]);
+        assertThat(proven.contains(receive(reply(2, i -> true, i -> large, false), true, proven)))
+                .isFalse();
     }
 
     @Test
