@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.pbft.cli.run.JavaCommand;
 import java.io.IOException;
+import java.lang.management.ManagementFactory;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.attribute.FileTime;
@@ -106,14 +107,37 @@ class LauncherTest {
         assertThat(listed.group(1).split(" ")).containsExactlyInAnyOrderElementsOf(consistsOf("pbft-cli"));
     }
 
-    /** A standalone replica needs the same JIT settings as a replica started by {@code up}. */
     @Test
-    void standaloneReplicaUsesTheSameJitSettingsAsUp() throws Exception {
+    void replicaWithTwoCpusGetsTheOptionsOfUpExceptTheHeapSize() throws Exception {
+        script(tools.resolve("nproc"), "#!/bin/sh\necho 2\n");
+        List<String> inherited = ManagementFactory.getRuntimeMXBean().getInputArguments();
+        assertThat(run(root.resolve("pbft"), "replica").out().lines())
+                .containsAll(JavaCommand.replicaJvmOptions().stream()
+                        .filter(option -> !option.startsWith("-Xm") && !inherited.contains(option))
+                        .map(option -> "[" + option + "]")
+                        .toList())
+                .contains("[-XX:+UseSerialGC]", "[-XX:NewSize=48m]")
+                .noneMatch(option -> option.startsWith("[-Xm"));
+    }
+
+    @ParameterizedTest
+    @ValueSource(strings = {"-XX:+UseG1GC", "-Xmn1g", "-XX:MaxHeapFreeRatio=20", "-XX:ActiveProcessorCount=16"})
+    void usersTuningReplacesTheOptionsForTwoCpus(String option) throws Exception {
+        script(tools.resolve("nproc"), "#!/bin/sh\necho 2\n");
+        assertThat(runWith("PBFT_JAVA_OPTS=" + option, "replica").out())
+                .contains("[" + option + "]")
+                .doesNotContain("UseSerialGC", "NewSize");
+    }
+
+    @Test
+    void replicaWithMoreCpusGetsOnlyTheJitOptions() throws Exception {
+        script(tools.resolve("nproc"), "#!/bin/sh\necho 3\n");
         List<String> settings = JavaCommand.JIT_OPTIONS.stream()
                 .map(option -> "[" + option + "]")
                 .toList();
         assertThat(run(root.resolve("pbft"), "replica", "--id", "0").out().lines())
                 .containsSubsequence(settings)
+                .doesNotContain("[-XX:+UseSerialGC]")
                 .endsWith("[replica]", "[--id]", "[0]");
         assertThat(run(root.resolve("pbft"), "status").out().lines()).doesNotContainAnyElementsOf(settings);
     }

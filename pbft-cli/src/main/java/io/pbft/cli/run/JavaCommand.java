@@ -2,11 +2,17 @@ package io.pbft.cli.run;
 
 import java.io.File;
 import java.io.IOException;
+import java.io.InputStream;
+import java.io.UncheckedIOException;
 import java.lang.management.ManagementFactory;
+import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Objects;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
 
 /** Builds the command line of a child process that uses the same Java installation and jar as this process. */
 public final class JavaCommand {
@@ -23,48 +29,24 @@ public final class JavaCommand {
 
     private static final String HEAP_SIZE_OPTION = "-Xm[sx].*|-XX:(Min|Initial|Max)(HeapSize|RAM).*";
 
-    /**
-     * Log entries live for a second or two, until a checkpoint is stable. The survivor spaces are large enough that
-     * these entries are not promoted under moderate load, since collecting the old generation pauses a replica ten
-     * times as long.
-     */
-    private static final List<String> HEAP_OPTIONS = List.of(
-            "-XX:+IgnoreUnrecognizedVMOptions",
-            "-XX:NewSize=48m",
-            "-XX:MaxNewSize=48m",
-            "-XX:SurvivorRatio=2",
-            "-XX:MinHeapFreeRatio=25",
-            "-XX:MaxHeapFreeRatio=45",
-            "-XX:-ShrinkHeapInSteps",
-            // Releases native memory that the optimizing compiler has freed. Requires Java 17.0.9.
-            "-XX:TrimNativeHeapInterval=10000");
-
-    /**
-     * Shortens JIT warm-up. The optimizing compiler must compile thousands of methods while the replica is serving, and
-     * recompiles some when the workload changes. Limited inlining keeps each compilation small, and low thresholds
-     * shorten the time spent in slow profiling code. On-stack replacement of batch loops is delayed, because their
-     * methods are soon compiled anyway. The metaspace is large enough that class loading does not trigger a full
-     * collection.
-     */
-    public static final List<String> JIT_OPTIONS = List.of(
-            "-XX:MaxInlineLevel=6",
-            "-XX:MaxRecursiveInlineLevel=0",
-            "-XX:InlineSmallCode=700",
-            "-XX:FreqInlineSize=75",
-            "-XX:Tier4InvocationThreshold=3000",
-            "-XX:Tier4CompileThreshold=10000",
-            "-XX:Tier3BackEdgeThreshold=200000",
-            "-XX:Tier4BackEdgeThreshold=400000",
-            "-XX:MetaspaceSize=96m");
-
-    /** Selects Netty's older pooled allocator, and disables leak detection because it captures stack traces. */
-    private static final List<String> NETTY_OPTIONS =
-            List.of("-Dio.netty.allocator.type=pooled", "-Dio.netty.leakDetection.level=disabled");
+    /** The options that shorten the JIT compiler's warm-up. */
+    public static final List<String> JIT_OPTIONS = launcherOptions("compiler");
 
     /** The Linux setting that controls whether a process can request transparent huge pages. */
     private static final Path HUGE_PAGES_SETTING_FILE = Path.of("/sys/kernel/mm/transparent_hugepage/enabled");
 
     private JavaCommand() {}
+
+    /** Reads a list from the launcher script, which defines and explains the options of all replicas. */
+    private static List<String> launcherOptions(String variable) {
+        try (InputStream in = Objects.requireNonNull(JavaCommand.class.getResourceAsStream("pbft"))) {
+            String script = new String(in.readAllBytes(), StandardCharsets.UTF_8);
+            Matcher list = Pattern.compile("\n" + variable + "=\"([^\"]+)\"").matcher(script);
+            return List.of(list.results().findFirst().orElseThrow().group(1).split("\\s+", -1));
+        } catch (IOException e) {
+            throw new UncheckedIOException(e);
+        }
+    }
 
     /** @param options default JVM options, which those inherited from this process override */
     static List<String> of(List<String> options, List<String> arguments) {
@@ -94,9 +76,9 @@ public final class JavaCommand {
     }
 
     static List<String> replicaJvmOptions(List<String> ownOptions) {
-        List<String> options = new ArrayList<>(HEAP_OPTIONS);
+        List<String> options = new ArrayList<>(List.of("-XX:+IgnoreUnrecognizedVMOptions"));
         options.addAll(JIT_OPTIONS);
-        options.addAll(NETTY_OPTIONS);
+        options.addAll(launcherOptions("few_cpus"));
         if (supportsHugePages()) {
             options.add("-XX:+UseTransparentHugePages");
         }

@@ -5,7 +5,6 @@ import io.pbft.benchmarks.programs.Poll;
 import io.pbft.benchmarks.sites.Hosts;
 import io.pbft.cli.Main;
 import io.pbft.cli.cluster.LocalAdminClient;
-import io.pbft.cli.run.JavaCommand;
 import io.pbft.replica.server.ReplicaFolder;
 import io.pbft.replica.server.ReplicaStatus;
 import io.pbft.replica.server.admin.AdminEndpoint;
@@ -19,7 +18,6 @@ import java.util.Objects;
 import java.util.Optional;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Predicate;
-import java.util.stream.Collectors;
 import java.util.stream.IntStream;
 
 /** Runs pbft with one process per replica. */
@@ -52,7 +50,7 @@ public final class PbftService implements Service {
             throws IOException, InterruptedException {
         Services.initCluster(directory, REPLICAS, clients, initOptions);
         Path log = directory.resolve("up.log");
-        String options = launcherOptions("");
+        String options = launcherOptions();
         List<String> command =
                 new ArrayList<>(List.of("env", options, Subprocess.launcherPath(), "up", "--dir=" + directory));
         command.addAll(upOptions);
@@ -66,7 +64,13 @@ public final class PbftService implements Service {
         }
     }
 
-    /** Runs replica i at site i, with the JVM options that {@code pbft up} would give it. */
+    /** Runs the replicas on loopback like a production deployment, each with {@code pbft replica}. */
+    static PbftService startSeparately(Path directory, int clients) throws IOException, InterruptedException {
+        Services.initCluster(directory, REPLICAS, clients);
+        return startReplicas(Hosts.LOOPBACK, directory);
+    }
+
+    /** Runs replica i at site i. */
     static PbftService startAcross(Hosts sites, Path directory, int clients) throws IOException, InterruptedException {
         List<String> init = new ArrayList<>(List.of("init", "--dir=" + directory, "--clients=" + clients));
         init.add("--accept-risks");
@@ -74,14 +78,14 @@ public final class PbftService implements Service {
         if (Main.run(init.toArray(String[]::new)) != 0) {
             throw new IOException("Cannot create a cluster in " + directory);
         }
-        // The launcher splits this variable at spaces, which only inherited paths can contain.
-        String options = launcherOptions(JavaCommand.replicaJvmOptions().stream()
-                .filter(option -> !option.contains(" "))
-                .collect(Collectors.joining(" ")));
+        return startReplicas(sites, directory);
+    }
+
+    private static PbftService startReplicas(Hosts sites, Path directory) throws IOException, InterruptedException {
         List<Subprocess> replicas = new ArrayList<>();
         for (int id = 0; id < REPLICAS; id++) {
-            List<String> command =
-                    List.of("env", options, Subprocess.launcherPath(), "replica", "--dir=" + directory, "--id=" + id);
+            List<String> command = List.of(
+                    "env", launcherOptions(), Subprocess.launcherPath(), "replica", "--dir=" + directory, "--id=" + id);
             replicas.add(Subprocess.startLogged(sites, id, command, directory.resolve("replica-" + id + ".log")));
         }
         PbftService service = new PbftService(directory, sites, replicas);
@@ -92,9 +96,9 @@ public final class PbftService implements Service {
         return service;
     }
 
-    /** Returns an argument for {@code env} that puts the JVM options before the user's own. */
-    private static String launcherOptions(String options) {
-        return "PBFT_JAVA_OPTS=" + JvmCpuTime.KEEP_COMPILER_THREADS + " " + options + " "
+    /** Returns an argument for {@code env} that keeps the compilers' CPU time measurable, and adds the user's options. */
+    private static String launcherOptions() {
+        return "PBFT_JAVA_OPTS=" + JvmCpuTime.KEEP_COMPILER_THREADS + " "
                 + Objects.requireNonNullElse(System.getenv("PBFT_JAVA_OPTS"), "");
     }
 
@@ -155,7 +159,7 @@ public final class PbftService implements Service {
         throw new IOException("No replica is the primary; see the logs in " + directory);
     }
 
-    /** Restarts a backup with the command line that {@code pbft up} gave it, so that it has the same heap size. */
+    /** Restarts a backup with its previous command line. */
     @Override
     public double measureRestartSeconds() throws IOException, InterruptedException {
         ReplicaStatus first = awaitStatus(0, "report its status", any -> true);

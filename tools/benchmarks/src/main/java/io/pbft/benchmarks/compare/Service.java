@@ -46,7 +46,7 @@ interface Service extends AutoCloseable {
      * @param clients the number of client identities
      */
     static Service start(String name, Path directory, int clients) throws IOException, InterruptedException {
-        return name.equals("etcd") ? new EtcdService(directory) : PbftService.start(directory, clients);
+        return name.equals("etcd") ? new EtcdService(directory) : PbftService.startSeparately(directory, clients);
     }
 
     /** Starts a service with one server per site. */

@@ -19,7 +19,8 @@ import java.util.stream.Stream;
 record RegistryCluster(Path launcher, Path directory, int gatewayPort) {
     private static final List<String> FOUNDERS = List.of("acme", "birch", "cedar", "delta");
 
-    void start() throws IOException, InterruptedException {
+    /** @param activation options with which the jar is activated after the genesis, or empty to pin it in the genesis */
+    void start(String activation) throws IOException, InterruptedException {
         Path build = launcher.resolveSibling("examples/registry/build");
         if (new ProcessBuilder(build.toString(), "1", directory + "/registry.jar")
                         .inheritIO()
@@ -32,7 +33,8 @@ record RegistryCluster(Path launcher, Path directory, int gatewayPort) {
             int port = Ports.reserveConsecutive(1).get(0);
             save(org + ".org", "org create --dir @" + org + " --name " + org + " --replica 127.0.0.1:" + port);
         }
-        save("genesis", "genesis build --threshold 3 --parameter ledger=1 --service @registry.jar" + files(".org"));
+        String pinned = activation.isEmpty() ? " --service @registry.jar" : "";
+        save("genesis", "genesis build --threshold 3 --parameter ledger=1" + pinned + files(".org"));
         String genesis = approve("genesis", "genesis");
         for (String org : FOUNDERS) {
             run("genesis install --dir @" + org + genesis);
@@ -40,6 +42,10 @@ record RegistryCluster(Path launcher, Path directory, int gatewayPort) {
                     org,
                     "replica --dir @" + org + " --id " + FOUNDERS.indexOf(org) + " --service @registry.jar",
                     " serves");
+        }
+        if (!activation.isEmpty()) {
+            run("service activate --dir @acme @registry.jar --propose @activate " + activation);
+            run("proposal submit --dir @acme" + approve("proposal", "activate"));
         }
         for (String client : List.of("client-0", "client-1")) {
             run("genesis install --dir @" + client + genesis);

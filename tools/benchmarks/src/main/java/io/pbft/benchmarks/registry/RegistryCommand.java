@@ -45,6 +45,9 @@ public final class RegistryCommand implements Callable<Integer> {
             description = "Compare only the transfers with those of this release.")
     private @Nullable Path baseline;
 
+    @Option(names = "--unconfirmed", description = "Compare only the transfers with those under --no-confirm-outcomes.")
+    private boolean unconfirmed;
+
     @Option(names = "--gateway-only", description = "Compare only the gateway's transfers with those from Java.")
     private boolean gatewayOnly;
 
@@ -104,11 +107,14 @@ public final class RegistryCommand implements Callable<Integer> {
                 Path.of(Subprocess.launcherPath()),
                 directory,
                 Ports.reserveConsecutive(1).get(0));
-        cluster.start();
+        cluster.start("");
         try (PbftClient client = PbftClient.connect(ClientConfig.fromDirectory(directory.resolve("client-0"), 0))) {
             Writes java = Writes.fromJava(client);
             if (baseline != null) {
-                return compareReleases(java, baseline.toAbsolutePath().resolve("pbft"));
+                return compareClusters(java, baseline.toAbsolutePath().resolve("pbft"), "", BASELINE_RATIO_MIN);
+            }
+            if (unconfirmed) {
+                return compareClusters(java, cluster.launcher(), "--no-confirm-outcomes", 0);
             }
             Writes gateway = Writes.throughGateway(cluster.gatewayPort());
             List<Verdict> verdicts = new ArrayList<>();
@@ -125,9 +131,9 @@ public final class RegistryCommand implements Callable<Integer> {
         }
     }
 
-    private Verdict compareReleases(Writes tested, Path launcher) throws IOException, InterruptedException {
+    private Verdict compareClusters(Writes tested, Path launcher, String activation, double ratioMin) throws IOException, InterruptedException {
         Path other = Files.createDirectory(directory.resolve("baseline"));
-        new RegistryCluster(launcher, other, Ports.reserveConsecutive(1).get(0)).start();
+        new RegistryCluster(launcher, other, Ports.reserveConsecutive(1).get(0)).start(activation);
         try (PbftClient client = PbftClient.connect(ClientConfig.fromDirectory(other.resolve("client-0"), 0))) {
             Pair pair = new Pair(
                     "this checkout against the baseline",
@@ -137,7 +143,7 @@ public final class RegistryCommand implements Callable<Integer> {
             runRounds("warm-up", pair, 1, warmUpRounds / 4);
             return Verdict.all(
                     "the ratios of the rates",
-                    List.of(measure(pair, 1, 0), measure(pair, Writes.ASSETS, BASELINE_RATIO_MIN)));
+                    List.of(measure(pair, 1, 0), measure(pair, Writes.ASSETS, ratioMin)));
         }
     }
 
