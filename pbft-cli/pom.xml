@@ -150,7 +150,7 @@
           <plugin>
             <groupId>org.apache.maven.plugins</groupId>
             <artifactId>maven-dependency-plugin</artifactId>
-            <version>3.8.1</version>
+            <version>3.9.0</version>
             <executions>
               <execution>
                 <id>mixed-machines</id>
@@ -180,16 +180,43 @@
         </plugins>
       </build>
     </profile>
-    <!-- Optional. Reduces the cost of signatures to a third on platforms that its native library supports. -->
+    <!-- Optional. Reduces the cost of signatures to a third on Linux. Every Linux build includes both architectures. -->
     <profile>
       <id>accelerator</id>
-      <activation><os><name>Linux</name><arch>amd64</arch></os></activation>
+      <activation><os><name>Linux</name></os></activation>
       <dependencies>
         <dependency>
           <groupId>software.amazon.cryptools</groupId><artifactId>AmazonCorrettoCryptoProvider</artifactId>
           <classifier>linux-x86_64</classifier><scope>runtime</scope>
         </dependency>
       </dependencies>
+      <build>
+        <plugins>
+          <!-- Both libraries have the same name, so the one for arm64 gets a directory, in which NativeLibrary finds it. -->
+          <plugin>
+            <groupId>org.apache.maven.plugins</groupId>
+            <artifactId>maven-dependency-plugin</artifactId>
+            <version>3.9.0</version>
+            <executions>
+              <execution>
+                <id>accelerator-arm64</id>
+                <phase>generate-resources</phase>
+                <goals><goal>unpack</goal></goals>
+                <configuration>
+                  <artifactItems>
+                    <artifactItem>
+                      <groupId>software.amazon.cryptools</groupId><artifactId>AmazonCorrettoCryptoProvider</artifactId>
+                      <version>${corretto.crypto.version}</version><classifier>linux-aarch_64</classifier>
+                      <includes>**/*.so</includes>
+                      <outputDirectory>${project.build.outputDirectory}/META-INF/native/linux-aarch_64</outputDirectory>
+                    </artifactItem>
+                  </artifactItems>
+                </configuration>
+              </execution>
+            </executions>
+          </plugin>
+        </plugins>
+      </build>
     </profile>
   </profiles>
 </project>
