@@ -274,7 +274,8 @@ final class SimulatedDoctor implements Simulation.Operator {
                 null,
                 false,
                 votes,
-                evidence);
+                evidence,
+                0);
         return ProbeResult.of(status.id(), "r" + status.id(), report, clockAheadMillis, 0);
     }
 }

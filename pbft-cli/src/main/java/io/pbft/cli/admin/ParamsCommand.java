@@ -11,6 +11,7 @@ import io.pbft.crypto.Ed25519;
 import io.pbft.protocol.ClusterConfig;
 import io.pbft.protocol.ProtocolParameters;
 import io.pbft.protocol.governance.Action;
+import io.pbft.replica.server.status.ProbeResult;
 import io.pbft.support.CliException;
 import io.pbft.support.Exit;
 import io.pbft.support.text.Json;
@@ -20,6 +21,7 @@ import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.Callable;
+import java.util.function.Supplier;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Model.CommandSpec;
@@ -86,7 +88,7 @@ public final class ParamsCommand extends CommandGroup {
                 changeOnline(directory);
                 return Exit.OK;
             }
-            ClusterConfig next = withAssignments(directory.configFile(), before);
+            ClusterConfig next = withAssignments(directory.configFile(), before, List::of);
             if (next.parameters().ledger() != before.parameters().ledger()) {
                 throw CliException.usage(
                         "cannot change the parameter ledger in a cluster without administrators, because a "
@@ -140,7 +142,7 @@ public final class ParamsCommand extends CommandGroup {
                 Reconfiguration change =
                         session.reconfiguration(spec.commandLine().getErr());
                 ClusterConfig before = change.currentConfig();
-                ClusterConfig next = withAssignments(directory.configFile(), before);
+                ClusterConfig next = withAssignments(directory.configFile(), before, () -> session.probe(before));
 
                 if (offlineOptions.dryRun()) {
                     change.dryRun(before.replicas(), next.parameters());
@@ -161,7 +163,7 @@ public final class ParamsCommand extends CommandGroup {
             }
         }
 
-        private ClusterConfig withAssignments(Path file, ClusterConfig before) {
+        private ClusterConfig withAssignments(Path file, ClusterConfig before, Supplier<List<ProbeResult>> probe) {
             ObjectNode document = Json.parse(before.toJson());
             ObjectNode parameters = (ObjectNode) document.get("parameters");
             for (String assignment : assignments) {
@@ -175,8 +177,10 @@ public final class ParamsCommand extends CommandGroup {
             }
             ClusterConfig next = ClusterConfig.parse(
                     file.toString(), document.toString().getBytes(StandardCharsets.UTF_8), new Ed25519());
-            proposal.risks()
-                    .confirm(StallRisks.added(StallRisks.of(before.parameters()), StallRisks.of(next.parameters())));
+            List<String> risks = new ArrayList<>(
+                    StallRisks.added(StallRisks.of(before.parameters()), StallRisks.of(next.parameters())));
+            risks.addAll(StallRisks.ofHeaps(before.parameters(), next.parameters(), probe));
+            proposal.risks().confirm(risks);
             return next;
         }
 

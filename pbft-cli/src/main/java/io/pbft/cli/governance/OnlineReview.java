@@ -6,8 +6,10 @@ import io.pbft.cli.service.JarRisks;
 import io.pbft.client.admin.AdminClient;
 import io.pbft.client.admin.RegisteredClient;
 import io.pbft.protocol.ClusterConfig;
+import io.pbft.protocol.ProtocolParameters;
 import io.pbft.protocol.governance.Action;
 import io.pbft.protocol.governance.Proposal;
+import io.pbft.protocol.membership.EraConfig;
 import io.pbft.protocol.membership.ServiceReport;
 import io.pbft.support.text.Json;
 import java.util.ArrayList;
@@ -49,6 +51,7 @@ record OnlineReview(AdminClient admin, ClusterConfig cluster, OrganizationDirect
             // The submission will report why the proposal cannot be applied.
             return risks;
         }
+        risks.addAll(heapRisks(proposal));
         for (Action action : proposal.actions()) {
             if (action instanceof Action.SetReplicaKey set && lacksKey(set)) {
                 risks.add("Replica " + set.id() + " does not report the new key as its next key, and stops without it."
@@ -56,6 +59,14 @@ record OnlineReview(AdminClient admin, ClusterConfig cluster, OrganizationDirect
             }
         }
         return risks;
+    }
+
+    /** Returns the warnings about the replicas' heaps, for a proposal that can be applied. */
+    List<String> heapRisks(Proposal proposal) {
+        ProtocolParameters after = has(proposal, Action.SetParameter.class)
+                ? EraConfig.of(cluster).preview(proposal).parameters()
+                : cluster.parameters();
+        return StallRisks.ofHeaps(cluster.parameters(), after, () -> own.probe(cluster));
     }
 
     private boolean lacksKey(Action.SetReplicaKey set) {

@@ -148,7 +148,9 @@ public final class ProposeOptions {
         try (AdminClient admin = own().connect(own().directory().operatorKeyFile(), timeout)) {
             Proposal proposal = propose(admin, builder);
             ClusterConfig cluster = admin.activeEra();
-            printReview(proposal, cluster, new OnlineReview(admin, cluster, own()).currentConfig(proposal));
+            OnlineReview online = new OnlineReview(admin, cluster, own());
+            printReview(proposal, cluster, online.currentConfig(proposal));
+            risks.confirm(online.heapRisks(proposal));
             CancellationReview.warnOnline(admin, proposal, spec.commandLine().getErr());
             own().confirmLedgerGaps(cluster, proposal, risks, spec.commandLine().getErr());
             return proposal;

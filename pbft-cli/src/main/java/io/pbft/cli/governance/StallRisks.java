@@ -8,8 +8,11 @@ import io.pbft.protocol.membership.EraConfig;
 import io.pbft.protocol.membership.ParameterValues;
 import io.pbft.protocol.membership.RecoveryPolicy;
 import io.pbft.replica.server.doctor.CharterChecks;
+import io.pbft.replica.server.doctor.HeapEstimate;
+import io.pbft.replica.server.status.ProbeResult;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.function.Supplier;
 
 /**
  * Warns about valid settings that can stall a cluster. A stalled cluster cannot order their correction. They are not
@@ -109,6 +112,22 @@ public final class StallRisks {
         }
         if (policy.keyLifetimeSeconds() > 0) {
             warnings.add("If recoveries stall for the key lifetime, all clients stop. Administration still works.");
+        }
+        return warnings;
+    }
+
+    /**
+     * Returns a warning for each replica that reports too small a heap for the new parameters. It requests the reports only
+     * if the change needs more heap, so a faulty replica cannot hold up any other change.
+     */
+    public static List<String> ofHeaps(
+            ProtocolParameters before, ProtocolParameters after, Supplier<List<ProbeResult>> probe) {
+        List<String> warnings = new ArrayList<>();
+        if (HeapEstimate.bytes(after) > HeapEstimate.bytes(before)) {
+            for (ProbeResult seen : probe.get()) {
+                long heapBytes = seen.news() == null ? 0 : seen.news().heapBytes();
+                HeapEstimate.warning(after, seen.id(), heapBytes).ifPresent(warnings::add);
+            }
         }
         return warnings;
     }

@@ -32,6 +32,7 @@ import io.pbft.replica.server.config.PeerJars;
 import io.pbft.replica.server.disk.ExecutedBatchesFile;
 import io.pbft.replica.server.disk.RepairStore;
 import io.pbft.replica.server.disk.Storage;
+import io.pbft.replica.server.doctor.HeapEstimate;
 import io.pbft.replica.server.files.EraStore;
 import io.pbft.replica.server.net.RemovalDetector;
 import io.pbft.replica.server.net.ReplicaIdentity;
@@ -229,6 +230,11 @@ public final class EraServer implements AutoCloseable {
             LOG.warn("a cluster with checkpointInterval=1 cannot be repaired after a bug in a service."
                     + " Choose at least 2");
         }
+        HeapEstimate.warning(
+                        context.cluster.parameters(),
+                        context.id,
+                        Runtime.getRuntime().maxMemory())
+                .ifPresent(LOG::warn);
         if (context.isLearner()) {
             LOG.info(
                     "replica {} is joining on {}: it fetches the state from replicas {} and then starts voting",

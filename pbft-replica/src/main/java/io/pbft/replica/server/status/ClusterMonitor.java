@@ -373,7 +373,8 @@ public final class ClusterMonitor implements AutoCloseable {
                 highestCommit.get().orElse(null),
                 DirectoryMarkers.hasRejoined(new ReplicaFolder(directory), status.era()),
                 votes.get(),
-                EvidenceStore.encodedProofs(evidence, accused));
+                EvidenceStore.encodedProofs(evidence, accused),
+                Runtime.getRuntime().maxMemory());
     }
 
     private String notReadyReason(ReplicaStatus status) {

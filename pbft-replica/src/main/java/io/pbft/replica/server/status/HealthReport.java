@@ -28,6 +28,7 @@ import org.jspecify.annotations.Nullable;
  * @param rejoined whether it has rejoined in this era
  * @param votes its observations of the votes of its peers, or null before release 0.8.0
  * @param evidence for each replica in {@code liars}, a proof in Base64, unless the proof is too large
+ * @param heapBytes the maximum size of its Java heap, or 0 if its release does not report it
  */
 @JsonIgnoreProperties(ignoreUnknown = true)
 public record HealthReport(
@@ -48,7 +49,8 @@ public record HealthReport(
         @Nullable Long highestCommit,
         boolean rejoined,
         @Nullable VoteReport votes,
-        Map<Integer, String> evidence) {
+        Map<Integer, String> evidence,
+        long heapBytes) {
     /** Supplies defaults for the fields that older builds omit. */
     public HealthReport {
         // Release 0.2.0 reports the number 0.1.0. The real 0.1.0 sends no such status, so the number is unambiguous.
@@ -99,7 +101,8 @@ public record HealthReport(
                 null,
                 false,
                 null,
-                Map.of());
+                Map.of(),
+                0);
     }
 
     /** Creates the status of a replica without a next key. */

@@ -251,7 +251,8 @@ class FindingTest {
                 null,
                 false,
                 null,
-                Map.of());
+                Map.of(),
+                0);
         seen.set(id, ProbeResult.of(id, "host" + id, news, 0, 2));
     }
 

@@ -29,7 +29,8 @@ final class Reports {
                 null,
                 false,
                 votes,
-                evidence);
+                evidence,
+                0);
         return ProbeResult.of(seen.id(), seen.address(), report, 0, 2);
     }
 }

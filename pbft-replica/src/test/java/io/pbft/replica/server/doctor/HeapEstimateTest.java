@@ -1,0 +1,37 @@
+package io.pbft.replica.server.doctor;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.pbft.protocol.ProtocolParameters;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
+
+class HeapEstimateTest {
+    /** With the -Xmx288m of {@code pbft up}, the serial collector reports 276 MiB. */
+    @ParameterizedTest
+    @CsvSource({
+        "defaults on pbft up,          64,  256,  16,  64,  276, false",
+        "the example in the guide,     64,  512,  16,  64,  276, false",
+        "few events on -Xmx192m,       64,  256,   4,  64,  176, false",
+        "defaults on -Xmx128m,         64,  256,  16,  64,  128, true",
+        "large checkpoints on pbft up, 256, 1024, 16,  64,  288, true",
+        "large checkpoints on 512 MiB, 256, 1024, 16,  64,  480, false",
+        "many events,                  64,  256,  256, 64,  288, true",
+        "many results,                 64,  256,  16,  256, 288, true",
+        "largest limits,               512, 1024, 1024, 1024, 2048, true",
+        "unreported heap,              256, 1024, 16,  64,  0,   false"
+    })
+    void warnsIfTheHeapIsTooSmall(
+            String name, int interval, int window, int eventMib, int resultMib, long heapMib, boolean warns) {
+        ProtocolParameters parameters = ProtocolParameters.builder()
+                .checkpointInterval(interval)
+                .window(window)
+                .eventBytesMax(eventMib << 20)
+                .resultBytesMax(resultMib << 20)
+                .build();
+
+        assertThat(HeapEstimate.warning(parameters, 2, heapMib << 20).isPresent())
+                .as(name)
+                .isEqualTo(warns);
+    }
+}
