@@ -20,6 +20,7 @@ public final class StorageFailure extends RuntimeException {
     private enum Condition {
         DISK_FULL,
         IN_USE,
+        INTERNAL,
         OTHER
     }
 
@@ -60,6 +61,17 @@ public final class StorageFailure extends RuntimeException {
 
     public boolean isInUse() {
         return condition == Condition.IN_USE;
+    }
+
+    /** Creates a failure for a writer that ended although its disk reported no error, for example without memory. */
+    public static StorageFailure internal(String message, Throwable cause) {
+        StorageFailure failure = new StorageFailure(message, null, Condition.INTERNAL);
+        failure.initCause(cause);
+        return failure;
+    }
+
+    public boolean isInternal() {
+        return condition == Condition.INTERNAL;
     }
 
     /** Creates a failure for corrupt or missing data, which a retry cannot fix. */

@@ -66,7 +66,7 @@ final class StateWriterThread {
         } catch (StorageFailure cause) {
             fail(cause);
         } catch (InterruptedException | RuntimeException | Error cause) {
-            fail(new StorageFailure("the state writer thread failed: " + cause, cause));
+            fail(StorageFailure.internal("the state writer thread failed: " + cause, cause));
         }
     }
 

@@ -187,7 +187,7 @@ final class JournalWriter {
         } catch (IOException e) {
             fail(SegmentJournal.failure(directory, "cannot be written", e));
         } catch (RuntimeException | Error cause) {
-            fail(new StorageFailure("the journal writer thread failed: " + cause, cause));
+            fail(StorageFailure.internal("the journal writer thread failed: " + cause, cause));
         }
     }
 

@@ -95,7 +95,7 @@ public final class Failures implements IExecutionExceptionHandler, IParameterExc
                 || error instanceof io.pbft.protocol.ConfigException
                 || error instanceof KeyFileException
                 || error instanceof TransportException
-                || error instanceof StorageFailure;
+                || (error instanceof StorageFailure storage && !storage.isInternal());
         return configuration ? Exit.USAGE : Exit.UNREACHABLE;
     }
 

@@ -26,9 +26,13 @@ public final class HaltCause {
     /** Logs the cause and the remedy. Must run on the driver's thread. */
     public static void log(int replica, Throwable cause) {
         Call call = ServiceCallTracker.ofThisThread().exhaustedCall();
-        if (cause instanceof ConfigException || cause instanceof MissingJarError) {
+        StorageFailure storage = cause instanceof StorageFailure failure ? failure : null;
+        // A journal that lacks votes may be an old or second copy on a healthy disk, which the message explains.
+        if (cause instanceof ConfigException
+                || cause instanceof MissingJarError
+                || (storage != null && storage.isDamageOf(StorageFailure.Part.JOURNAL))) {
             LOG.error("replica {} halted: {}", replica, cause.getMessage());
-        } else if (cause instanceof StorageFailure) {
+        } else if (storage != null && !storage.isInternal()) {
             LOG.error("replica {} halted, its disk failed: {}", replica, cause.getMessage(), cause);
         } else if (call != null) {
             LOG.error(
@@ -41,12 +45,19 @@ public final class HaltCause {
                     call.seq(),
                     remedy(replica, call),
                     cause);
+        } else if ((storage == null ? cause : storage.getCause()) instanceof OutOfMemoryError) {
+            LOG.error(
+                    "replica {} halted because it ran out of memory: {}. Restart it with more memory,"
+                            + " for example with a larger -Xmx in PBFT_JAVA_OPTS",
+                    replica,
+                    text(cause),
+                    cause);
         } else {
             LOG.error(
                     "replica {} halted because of an internal error: {};"
                             + " keep its data directory and log for a bug report, then restart it",
                     replica,
-                    cause.toString(),
+                    text(cause),
                     cause);
         }
     }
