@@ -1,5 +1,6 @@
 package io.pbft.cli;
 
+import ch.qos.logback.core.joran.spi.ConsoleTarget;
 import io.pbft.cli.support.EnvironmentDefaults;
 import io.pbft.cli.support.Failures;
 import io.pbft.cli.support.StackTraces;
@@ -20,6 +21,9 @@ import picocli.CommandLine.RunLast;
 
 /** Entry point of the {@code pbft} command. */
 public final class Main {
+    /** False if commands run inside a different program, whose streams and signals they must not change. */
+    private static volatile boolean ownsProcess;
+
     private Main() {}
 
     public static void main(String[] args) {
@@ -34,6 +38,7 @@ public final class Main {
         if (typed.length == 0 || !typed[0].equals("replica")) {
             spawnWithoutTheJdkHelper();
         }
+        ownsProcess = true;
         int exit = Exit.UNREACHABLE;
         try {
             exit = run(typed);
@@ -55,7 +60,8 @@ public final class Main {
 
     /** Runs one command and returns its {@linkplain Exit exit code}. */
     public static int run(String... args) {
-        ArgumentBytesWriter err = new ArgumentBytesWriter(System.err);
+        // This stream follows System.err, which a server replaces.
+        ArgumentBytesWriter err = new ArgumentBytesWriter(ConsoleTarget.SystemErr.getStream());
         err.escapeControlCharacters();
         return run(new StandardOutput(StandardOutput.stream()), new PrintWriter(err, true), args);
     }
@@ -103,6 +109,9 @@ public final class Main {
                 .setExpandAtFiles(false)
                 .setExecutionStrategy(parsed -> {
                     root.setUpLogging(parsed);
+                    if (ownsProcess) {
+                        PbftCommand.setUpServerProcess(parsed);
+                    }
                     protectTerminal(parsed);
                     return new RunLast().execute(parsed);
                 })

@@ -2,13 +2,17 @@ package io.pbft.cli;
 
 import ch.qos.logback.classic.Level;
 import io.pbft.cli.gateway.GatewayCommand;
+import io.pbft.cli.guest.GuestForwardCommand;
 import io.pbft.cli.ledger.ObserverCommand;
 import io.pbft.cli.recover.RecoverCommand;
 import io.pbft.cli.run.EtcdCommand;
 import io.pbft.cli.run.ReplicaCommand;
+import io.pbft.cli.run.UpCommand;
 import io.pbft.cli.run.ZookeeperCommand;
 import io.pbft.cli.support.CommandRunner;
 import io.pbft.cli.support.LogSetup;
+import io.pbft.cli.support.ServerOutput;
+import io.pbft.cli.support.ShutdownSignal;
 import io.pbft.cli.support.Version;
 import io.pbft.replica.environment.JarEnvironment;
 import java.io.PrintWriter;
@@ -67,25 +71,41 @@ public final class PbftCommand implements Runnable, CommandRunner {
      * Configures logging before the command runs. Servers log at INFO; all other commands log only warnings and errors.
      */
     void setUpLogging(ParseResult parsed) {
-        ParseResult last = parsed;
-        while (last.hasSubcommand()) {
-            last = last.subcommand();
-        }
-        Object command = last.commandSpec().userObject();
+        Object command = commandOf(parsed);
         if (command instanceof ReplicaCommand replica) {
             LogSetup.setUp(Level.INFO, verbose, replica.logFormat());
         } else {
             // The log level can change the results of a jar below feature level 6, and replicas log at INFO by default.
             System.getProperties().putIfAbsent(JarEnvironment.LOG_LEVEL_PROPERTY, "info");
             LogSetup.setUp(
-                    command instanceof EtcdCommand
-                                    || command instanceof ZookeeperCommand
-                                    || command instanceof GatewayCommand
-                                    || command instanceof ObserverCommand
-                                    || command instanceof RecoverCommand.Run
-                            ? Level.INFO
-                            : Level.WARN,
-                    verbose);
+                    isDaemon(command) || command instanceof RecoverCommand.Run ? Level.INFO : Level.WARN, verbose);
         }
+    }
+
+    /** Makes a server independent of the reader of its output, and a daemon also of its terminal. */
+    static void setUpServerProcess(ParseResult parsed) {
+        Object command = commandOf(parsed);
+        if (isDaemon(command) || command instanceof UpCommand || command instanceof GuestForwardCommand) {
+            ServerOutput.install();
+        }
+        if (isDaemon(command)) {
+            ShutdownSignal.ignoreHangup();
+        }
+    }
+
+    /** Returns whether the command is a server that usually runs under a service manager. */
+    private static boolean isDaemon(Object command) {
+        return command instanceof ReplicaCommand
+                || command instanceof EtcdCommand
+                || command instanceof ZookeeperCommand
+                || command instanceof GatewayCommand
+                || command instanceof ObserverCommand
+                || (command instanceof RecoverCommand.Run agent && !agent.runsOnce());
+    }
+
+    private static Object commandOf(ParseResult parsed) {
+        return parsed.hasSubcommand()
+                ? commandOf(parsed.subcommand())
+                : parsed.commandSpec().userObject();
     }
 }

@@ -4,6 +4,7 @@ import com.fasterxml.jackson.databind.JsonNode;
 import io.micrometer.core.instrument.Gauge;
 import io.micrometer.prometheusmetrics.PrometheusConfig;
 import io.micrometer.prometheusmetrics.PrometheusMeterRegistry;
+import io.pbft.replica.server.admin.DroppedLogLines;
 
 /** Renders the status of an observer in the Prometheus text format, so that the page and the alerts always agree. */
 final class ObserverMetrics {
@@ -34,6 +35,7 @@ final class ObserverMetrics {
                 status.path("retiredKeyConflicts").size(),
                 "Unacknowledged conflicts that leaked retired keys would explain");
         add("corruptions", status.path("corruptions").asLong(), "Corrupt data that it has found since its start");
+        DroppedLogLines.register("pbft.observer.dropped.log.lines", registry);
     }
 
     private void add(String name, long value, String description) {

@@ -32,7 +32,7 @@ import picocli.CommandLine.Parameters;
             "  pbft guest forward --dir D --strict cache 6379",
             "  pbft guest forward --dir D --strict web 80 --listen 127.0.0.1:8080"
         })
-final class GuestForwardCommand extends GuestClientCommand {
+public final class GuestForwardCommand extends GuestClientCommand {
     @Parameters(index = "0", paramLabel = "NAME", description = "The guest's name.")
     private String name;
 

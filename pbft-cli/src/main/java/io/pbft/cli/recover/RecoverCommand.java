@@ -224,6 +224,10 @@ public final class RecoverCommand extends CommandGroup {
             }
         }
 
+        public boolean runsOnce() {
+            return once;
+        }
+
         /** Runs until the process ends. It needs no graceful shutdown, because the next start resumes any recovery. */
         private void runAgentLoop(RecoveryAgent agent, AgentDirectory agentDirectory) throws InterruptedException {
             try {

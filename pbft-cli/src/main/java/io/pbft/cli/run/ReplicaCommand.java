@@ -1,5 +1,6 @@
 package io.pbft.cli.run;
 
+import io.pbft.checkpoint.StorageFailure;
 import io.pbft.cli.cluster.ClusterDirOption;
 import io.pbft.cli.cluster.ClusterDirectory;
 import io.pbft.cli.cluster.ReplicaPack;
@@ -7,6 +8,7 @@ import io.pbft.cli.service.ServiceOptions;
 import io.pbft.cli.support.HostPort;
 import io.pbft.cli.support.LogSetup;
 import io.pbft.cli.support.RiskOptions;
+import io.pbft.cli.support.ServerOutput;
 import io.pbft.cli.support.ShutdownSignal;
 import io.pbft.crypto.NativeProvider;
 import io.pbft.protocol.ClusterConfig;
@@ -48,7 +50,10 @@ import picocli.CommandLine.Spec;
 /** {@code pbft replica}: runs one replica of the key-value service until it is stopped. */
 @Command(
         name = "replica",
-        description = {"Run one replica in the foreground.", "SIGTERM or Ctrl-C shuts it down gracefully."},
+        description = {
+            "Run one replica in the foreground.",
+            "SIGTERM or Ctrl-C shuts it down gracefully. It ignores SIGHUP."
+        },
         footer = {
             "Examples:",
             "  pbft replica --dir my-cluster --id 2",
@@ -199,8 +204,7 @@ public final class ReplicaCommand implements Callable<Integer> {
                 .withOwnProcess(true)
                 .withRejoin(rejoin)
                 .withScrub(scrubInterval())
-                .withOnHalt(
-                        cause -> end.complete(cause instanceof ConfigException ? Exit.USAGE : Exit.NEGATIVE_RESULT));
+                .withOnHalt(cause -> end.complete(exitCodeOfHalt(cause)));
         options = listen.map(text -> HostPort.parse("--listen", text, port))
                 .map(options::withListen)
                 .orElse(options);
@@ -233,6 +237,12 @@ public final class ReplicaCommand implements Callable<Integer> {
         } finally {
             closed.complete(null);
         }
+    }
+
+    /** A service manager does not restart after exit code 2. A replica whose journal lacks votes could vote twice. */
+    static int exitCodeOfHalt(Throwable cause) {
+        boolean lostVotes = cause instanceof StorageFailure failure && failure.isDamageOf(StorageFailure.Part.JOURNAL);
+        return lostVotes || cause instanceof ConfigException ? Exit.USAGE : Exit.NEGATIVE_RESULT;
     }
 
     private static boolean isListenFailure(RuntimeException e) {
@@ -296,7 +306,7 @@ public final class ReplicaCommand implements Callable<Integer> {
                     try {
                         closed.get(CLOSE_SECONDS_MAX, TimeUnit.SECONDS);
                     } catch (InterruptedException | ExecutionException | TimeoutException e) {
-                        Runtime.getRuntime().halt(Exit.UNREACHABLE);
+                        ServerOutput.drainAndHalt(Exit.UNREACHABLE);
                     }
                 },
                 "parent-watch");

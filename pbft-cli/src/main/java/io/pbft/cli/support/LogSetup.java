@@ -4,6 +4,7 @@ import ch.qos.logback.classic.Level;
 import ch.qos.logback.classic.LoggerContext;
 import ch.qos.logback.classic.spi.ILoggingEvent;
 import ch.qos.logback.classic.spi.IThrowableProxy;
+import ch.qos.logback.classic.spi.LoggingEvent;
 import ch.qos.logback.classic.spi.StackTraceElementProxy;
 import ch.qos.logback.classic.spi.ThrowableProxyUtil;
 import ch.qos.logback.core.Appender;
@@ -32,6 +33,8 @@ public final class LogSetup {
     /** Logs a harmless warning if the machine has only a loopback interface. */
     private static final String NETTY_MAC_ADDRESS_LOGGER = "io.netty.util.internal.MacAddressUtil";
 
+    private static volatile LayoutBase<ILoggingEvent> activeLayout = new TextLayout(false);
+
     private LogSetup() {}
 
     /** The format of a log line. */
@@ -57,6 +60,7 @@ public final class LogSetup {
         LayoutBase<ILoggingEvent> layout = format == Format.JSON ? new JsonLayout() : new TextLayout(verbose);
         layout.setContext(context);
         layout.start();
+        activeLayout = layout;
         LayoutWrappingEncoder<ILoggingEvent> encoder = new LayoutWrappingEncoder<>();
         encoder.setContext(context);
         encoder.setLayout(layout);
@@ -67,6 +71,16 @@ public final class LogSetup {
         console.setEncoder(encoder);
         console.start();
         attachAndSetLevels(context, console, verbose ? Level.DEBUG : standard);
+    }
+
+    /** Formats a warning without logging it, for a thread that must not hold the appender's lock while it writes. */
+    static String formatWarning(Class<?> logger, String message) {
+        LoggingEvent event = new LoggingEvent();
+        event.setTimeStamp(System.currentTimeMillis());
+        event.setLevel(Level.WARN);
+        event.setLoggerName(logger.getName());
+        event.setMessage(message);
+        return activeLayout.doLayout(event);
     }
 
     private static void attachAndSetLevels(LoggerContext context, Appender<ILoggingEvent> appender, Level standard) {

@@ -260,6 +260,7 @@ class GatewayTest {
                 .contains(
                         "pbft_gateway_responses_total{status=\"422\"} 1.0",
                         "pbft_gateway_keys 1.0",
+                        "pbft_gateway_dropped_log_lines_total 0.0",
                         "pbft_gateway_pending_keys 0.0");
 
         ClusterFixture.create(stopped, 1);

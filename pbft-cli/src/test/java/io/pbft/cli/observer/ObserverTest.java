@@ -142,7 +142,8 @@ class ObserverTest {
             Eventually.holds("two more polls", () -> polls.get() > before + 2);
             assertThat(running.status().get("forks")).isEmpty();
             assertThat(running.send("GET", "/metrics").body())
-                    .contains("pbft_observer_forks 0.0", "pbft_observer_failing_sources 1.0");
+                    .contains("pbft_observer_forks 0.0", "pbft_observer_failing_sources 1.0")
+                    .contains("pbft_observer_dropped_log_lines_total 0.0");
 
             branch.put("k", "more").checkpoint(6);
             running.awaitForks(1);

@@ -93,6 +93,16 @@ class LogSetupTest {
     }
 
     @Test
+    void warningOutsideTheAppenderHasTheChosenFormat() throws Exception {
+        LogSetup.setUp(Level.INFO, false, LogSetup.Format.JSON);
+        String json = LogSetup.formatWarning(ServerOutput.class, "gap");
+        LogSetup.setUp(Level.WARN, false, LogSetup.Format.TEXT);
+
+        assertThat(new ObjectMapper().readTree(json).get("message").asText()).isEqualTo("gap");
+        assertThat(LogSetup.formatWarning(ServerOutput.class, "gap")).endsWith("Z WARN  ServerOutput: gap\n");
+    }
+
+    @Test
     void jsonLogWritesOneDocumentPerLine() throws Exception {
         PrintStream before = System.err;
         ByteArrayOutputStream said = new ByteArrayOutputStream();

@@ -5,6 +5,7 @@ import io.micrometer.core.instrument.Gauge;
 import io.micrometer.prometheusmetrics.PrometheusConfig;
 import io.micrometer.prometheusmetrics.PrometheusMeterRegistry;
 import io.pbft.client.PbftClient;
+import io.pbft.replica.server.admin.DroppedLogLines;
 import java.util.Set;
 import java.util.function.Supplier;
 
@@ -24,6 +25,7 @@ final class Monitoring {
         addGauge("keys", operations::keyCount, "Stored idempotency keys");
         addGauge("keys.limit", operations::keysMax, "Idempotency keys that the gateway can store");
         addGauge("pending.keys", operations::pendingCount, "Idempotency keys whose operation has no outcome yet");
+        DroppedLogLines.register("pbft.gateway.dropped.log.lines", registry);
     }
 
     void addGauge(String name, Supplier<Number> value, String description) {

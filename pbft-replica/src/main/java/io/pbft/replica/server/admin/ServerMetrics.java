@@ -147,6 +147,7 @@ public final class ServerMetrics implements AutoCloseable {
         registerDiskCounter(
                 "damaged", "Corrupt state records found. Replace the disk if this is not 0", DiskStatus::damaged);
         registerDiskCounter("repaired", "Corrupt state records refetched", DiskStatus::repaired);
+        DroppedLogLines.register("pbft.dropped.log.lines", registry);
         stageTimer.register(registry);
         new JvmMemoryMetrics().bindTo(registry);
         gcMetrics.bindTo(registry);
