@@ -19,7 +19,7 @@ class HaltCauseTest {
     @TempDir
     Path directory;
 
-    /** Logs on a new thread, because this one may remember an exhausted service call of a different test. */
+    /** Logs on a new thread, because the test's thread may remember an exhausted service call of a different test. */
     private static String logged(Throwable cause) {
         Logger logger = (Logger) LoggerFactory.getLogger(ReplicaServer.class);
         ListAppender<ILoggingEvent> lines = new ListAppender<>();
