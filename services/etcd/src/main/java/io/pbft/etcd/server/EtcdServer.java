@@ -16,6 +16,7 @@ import io.pbft.etcd.api.EtcdException;
 import io.pbft.etcd.rpc.Members;
 import io.pbft.etcd.rpc.Methods;
 import io.pbft.protocol.wire.Addresses;
+import io.pbft.transport.BufferLimit;
 import java.io.IOException;
 import java.net.InetSocketAddress;
 import java.util.concurrent.CompletableFuture;

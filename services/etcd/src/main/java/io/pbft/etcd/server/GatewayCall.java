@@ -24,6 +24,7 @@ import io.pbft.etcd.rpc.Method;
 import io.pbft.etcd.rpc.RpcException;
 import io.pbft.etcd.wire.GatewayJson;
 import io.pbft.etcd.wire.Protobuf;
+import io.pbft.transport.BufferLimit;
 import java.nio.charset.StandardCharsets;
 import org.jspecify.annotations.Nullable;
 

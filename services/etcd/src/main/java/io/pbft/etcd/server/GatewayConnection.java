@@ -24,6 +24,7 @@ import io.netty.util.ReferenceCountUtil;
 import io.pbft.etcd.rpc.GrpcStatusCode;
 import io.pbft.etcd.rpc.Method;
 import io.pbft.etcd.rpc.RpcException;
+import io.pbft.transport.BufferLimit;
 import java.util.ArrayDeque;
 import java.util.List;
 import java.util.Queue;

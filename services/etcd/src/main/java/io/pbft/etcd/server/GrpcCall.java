@@ -15,6 +15,7 @@ import io.pbft.etcd.rpc.Method;
 import io.pbft.etcd.rpc.RpcException;
 import io.pbft.etcd.wire.MalformedMessageException;
 import io.pbft.etcd.wire.Protobuf;
+import io.pbft.transport.BufferLimit;
 import java.nio.charset.StandardCharsets;
 import java.util.HexFormat;
 import java.util.List;

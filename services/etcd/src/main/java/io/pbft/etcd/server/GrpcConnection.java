@@ -22,6 +22,7 @@ import io.netty.handler.codec.http2.UniformStreamByteDistributor;
 import io.netty.util.AsciiString;
 import io.pbft.etcd.rpc.Method;
 import io.pbft.etcd.rpc.RpcException;
+import io.pbft.transport.BufferLimit;
 import java.util.Objects;
 import org.jspecify.annotations.Nullable;
 

@@ -30,6 +30,7 @@ import io.pbft.etcd.store.EtcdMachine;
 import io.pbft.replica.kv.KvStateMachine;
 import io.pbft.replica.service.Services;
 import io.pbft.testing.TestCluster;
+import io.pbft.transport.BufferLimit;
 import java.io.BufferedReader;
 import java.io.IOException;
 import java.io.InputStreamReader;

@@ -12,6 +12,7 @@ import io.netty.handler.codec.http.FullHttpResponse;
 import io.netty.util.ReferenceCountUtil;
 import io.pbft.etcd.api.ResponseHeader;
 import io.pbft.etcd.rpc.Method;
+import io.pbft.transport.BufferLimit;
 import java.util.AbstractList;
 import java.util.List;
 import org.junit.jupiter.api.Test;

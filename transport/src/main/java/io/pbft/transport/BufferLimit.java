@@ -1,4 +1,4 @@
-package io.pbft.etcd.server;
+package io.pbft.transport;
 
 import io.netty.channel.Channel;
 import io.netty.channel.ChannelFuture;
@@ -11,34 +11,57 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Limits the unsent responses and unprocessed requests of all connections together. Flow control bounds only one stream,
- * and a client can open many streams or request large ranges without reading them.
+ * Limits the unsent responses and unprocessed requests of all connections of a listener together. Flow control bounds
+ * only one connection or stream, and clients can open thousands of them.
  *
  * <p>If the limit is exceeded, the connection that buffers the most is closed. Pausing all connections instead would let
  * one stalled client block all other clients, and an error cannot replace the response to an executed write.
  * Thread-safe.
  */
-final class BufferLimit {
+@SuppressWarnings("exports") // Only listeners use this class, and they require Netty themselves.
+public final class BufferLimit {
     private static final Logger LOG = LoggerFactory.getLogger(BufferLimit.class);
 
     private final long bytesMax;
     private final Set<Account> accounts = new HashSet<>();
     private long totalBytes;
 
-    BufferLimit(long bytesMax) {
+    public BufferLimit(long bytesMax) {
         this.bytesMax = bytesMax;
     }
 
-    /** Returns the account of a new connection. */
-    synchronized Account openAccount(Channel channel) {
-        Account account = new Account(channel);
+    /** Returns the account of a new connection. Its bytes are released when the connection closes. */
+    public Account openAccount(Channel channel) {
+        return openAccount(channel, () -> closeImmediately(channel));
+    }
+
+    /** @param close closes the connection on its event loop if it buffers too much */
+    public synchronized Account openAccount(Channel channel, Runnable close) {
+        Account account = new Account(channel, close);
         accounts.add(account);
         channel.closeFuture().addListener(closed -> remove(account));
         return account;
     }
 
-    synchronized long totalBytes() {
+    /** Bypasses the HTTP/2 and TLS handlers, which would first try to send a last message. */
+    private static void closeImmediately(Channel channel) {
+        ChannelHandlerContext first = channel.pipeline().firstContext();
+        if (first != null) {
+            first.close();
+        }
+    }
+
+    public synchronized long totalBytes() {
         return totalBytes;
+    }
+
+    /** Returns whether this many further bytes would close no connection. */
+    public synchronized boolean fits(long bytes) {
+        return totalBytes + bytes <= bytesMax;
+    }
+
+    private synchronized boolean isOpen(Account account) {
+        return accounts.contains(account);
     }
 
     private synchronized void remove(Account account) {
@@ -63,38 +86,37 @@ final class BufferLimit {
                     largest.channel.remoteAddress(),
                     largest.bytes,
                     bytesMax);
-            largest.channel.eventLoop().execute(largest::closeConnection);
+            largest.channel.eventLoop().execute(largest.close);
         }
     }
 
     /** The buffered bytes of one connection. */
-    final class Account {
-        final Channel channel;
+    public final class Account {
+        public final Channel channel;
+        private final Runnable close;
         private long bytes;
 
-        private Account(Channel channel) {
+        private Account(Channel channel, Runnable close) {
             this.channel = channel;
+            this.close = close;
+        }
+
+        /** Returns false if the connection is closed or about to be closed, so that it must buffer nothing further. */
+        public boolean isOpen() {
+            return BufferLimit.this.isOpen(this);
         }
 
         /** Counts further bytes, or releases bytes if the number is negative. */
-        void add(long change) {
+        public void add(long change) {
             if (change != 0) {
                 BufferLimit.this.add(this, change);
             }
         }
 
         /** Counts the bytes of a write until it succeeds or fails. */
-        ChannelFuture addUntilDone(int size, ChannelFuture write) {
+        public ChannelFuture addUntilDone(int size, ChannelFuture write) {
             add(size);
             return write.addListener(done -> add(-size));
-        }
-
-        /** Bypasses the HTTP/2 and TLS handlers, which would first try to send a last message. */
-        private void closeConnection() {
-            ChannelHandlerContext first = channel.pipeline().firstContext();
-            if (first != null) {
-                first.close();
-            }
         }
     }
 }
