@@ -22,6 +22,9 @@ import org.slf4j.LoggerFactory;
 public final class BufferLimit {
     private static final Logger LOG = LoggerFactory.getLogger(BufferLimit.class);
 
+    /** The memory that a connection typically needs without reporting it, such as the state of its protocol. */
+    private static final int CONNECTION_BYTES = 16 << 10;
+
     private final long bytesMax;
     private final Set<Account> accounts = new HashSet<>();
     private long totalBytes;
@@ -58,6 +61,11 @@ public final class BufferLimit {
     /** Returns whether this many further bytes would close no connection. */
     public synchronized boolean fits(long bytes) {
         return totalBytes + bytes <= bytesMax;
+    }
+
+    /** Returns whether a further connection would raise the unreported memory above the size of this limit. */
+    public synchronized boolean hasTooManyConnections() {
+        return accounts.size() >= bytesMax / CONNECTION_BYTES;
     }
 
     private synchronized boolean isOpen(Account account) {

@@ -29,6 +29,9 @@ final class ConnectionRegistry {
     private static final long WARNING_PAUSE_NANOS = TimeUnit.MINUTES.toNanos(1);
     private static final Logger LOG = LoggerFactory.getLogger(ConnectionRegistry.class);
 
+    /** The limit for all clients together. Their buffers use direct memory, which has the heap's size by default. */
+    final BufferLimit clientBuffers;
+
     private final Map<NodeId, List<PeerConnection>> byNode = new ConcurrentHashMap<>();
     private volatile TransportConfig.AdmissionLimits admissionLimits;
     private volatile FrameHandler handler;
@@ -47,6 +50,12 @@ final class ConnectionRegistry {
     private long nextBufferWarningNanos = System.nanoTime();
 
     ConnectionRegistry(TransportConfig.AdmissionLimits admissionLimits, FrameHandler handler) {
+        this(admissionLimits, handler, new BufferLimit(Runtime.getRuntime().maxMemory() / 2));
+    }
+
+    ConnectionRegistry(
+            TransportConfig.AdmissionLimits admissionLimits, FrameHandler handler, BufferLimit clientBuffers) {
+        this.clientBuffers = clientBuffers;
         this.admissionLimits = admissionLimits;
         this.handler = handler;
     }

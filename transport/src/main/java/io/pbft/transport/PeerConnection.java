@@ -77,6 +77,9 @@ final class PeerConnection extends ByteToMessageDecoder implements InboundConnec
 
     private volatile long bufferedBytes;
 
+    /** Counts {@link #bufferedBytes} above {@link #COALESCE_BYTES}, so that small frames need no shared lock. */
+    private BufferLimit.@Nullable Account account;
+
     private final RecentRequestIds requestIds = new RecentRequestIds();
 
     private int roundTripMillis;
@@ -168,6 +171,10 @@ final class PeerConnection extends ByteToMessageDecoder implements InboundConnec
         if (bufferedBytes > Math.max(before, COALESCE_BYTES)) {
             connections.limitBuffers(peer);
         }
+        if (account == null) {
+            account = connections.clientBuffers.openAccount(channel, () -> close(Incident.CLOSED_BUFFERS_FULL));
+        }
+        account.add(Math.max(bufferedBytes, COALESCE_BYTES) - Math.max(before, COALESCE_BYTES));
     }
 
     // Writing

@@ -9,6 +9,7 @@ import io.pbft.crypto.Bytes;
 import io.pbft.protocol.NodeId;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.function.IntFunction;
 import org.junit.jupiter.api.Test;
 
 /** Tests where a partially received large frame is buffered. */
@@ -63,12 +64,25 @@ class HalfFrameTest {
         TransportConfig config = net.config(TransportFixture.R0);
         ConnectionRegistry registry = new ConnectionRegistry(config.admission(), handler);
         registry.setLimits(config.withSessionsPerClient(64).admission());
+        assertBuffersAtMost(ConnectionRegistry.CLIENT_BUFFER_BYTES_MAX, registry, i -> TransportFixture.C0);
+    }
+
+    @Test
+    void moreClientsDoNotLetAReplicaBufferMore() {
+        BufferLimit all = new BufferLimit(8 << 20);
+        assertBuffersAtMost(
+                8 << 20, new ConnectionRegistry(TransportConfig.AdmissionLimits.DEFAULT, handler, all), NodeId::client);
+        assertThat(all.totalBytes()).isZero();
+    }
+
+    private void assertBuffersAtMost(long bytesMax, ConnectionRegistry registry, IntFunction<NodeId> clients) {
+        TransportConfig config = net.config(TransportFixture.R0);
         TransportCounters counters = new TransportCounters();
         int size = TransportConfig.CLIENT_FRAME_BYTES_MAX;
         List<EmbeddedChannel> channels = new ArrayList<>();
         for (int i = 0; i < 20; i++) {
             channels.add(new EmbeddedChannel(new PeerConnection(
-                    TransportFixture.C0,
+                    clients.apply(i),
                     false,
                     config,
                     registry,
@@ -83,8 +97,9 @@ class HalfFrameTest {
 
         channels.forEach(channel ->
                 channel.writeInbound(Unpooled.buffer(size).writeInt(size).writeZero(size - Integer.BYTES)));
+        channels.forEach(EmbeddedChannel::runPendingTasks);
 
-        assertThat(registry.size()).isEqualTo((int) (ConnectionRegistry.CLIENT_BUFFER_BYTES_MAX / size));
+        assertThat(registry.size()).isEqualTo((int) (bytesMax / size));
         channels.forEach(EmbeddedChannel::finishAndReleaseAll);
     }
 }
