@@ -17,11 +17,14 @@ import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
+import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.atomic.AtomicInteger;
+import java.util.regex.Pattern;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.AfterAll;
@@ -169,11 +172,44 @@ class GatewayIT {
     }
 
     @Test
+    void slowUploadsDoNotExhaustTheHeap(@TempDir Path data) throws Exception {
+        int size = 262_000;
+        byte[] incomplete = ("POST /v1/operations HTTP/1.1\r\nHost: localhost\r\nContent-Type: application/json\r\n"
+                        + "Content-Length: " + size + "\r\n\r\n" + "]".repeat(size - 1))
+                .getBytes(StandardCharsets.US_ASCII);
+        Pattern mostAreRefused = Pattern.compile("status=\"429\"} [4-6][0-9][0-9]");
+        List<Socket> callers = new ArrayList<>();
+        try (PbftProcess gateway =
+                start("export _JAVA_OPTIONS='-Xmx256m -XX:+ExitOnOutOfMemoryError'", "--data", data)) {
+            for (int i = 0; i < 700; i++) {
+                callers.add(new Socket(InetAddress.getLoopbackAddress(), port));
+                callers.get(i).getOutputStream().write(incomplete);
+            }
+            Eventually.holds(
+                    "most uploads are refused",
+                    () -> mostAreRefused.matcher(get("/metrics")).find());
+            assertThat(count(2_000_000).join().body()).as(gateway.err()).contains("\"result\":1,");
+
+            Set<String> statuses = new HashSet<>();
+            for (Socket caller : callers) {
+                caller.getOutputStream().write(']');
+                statuses.add(new String(caller.getInputStream().readNBytes(12), StandardCharsets.US_ASCII));
+            }
+            // The remaining uploads complete. They are invalid JSON, which spares the cluster their execution.
+            assertThat(statuses).containsOnly("HTTP/1.1 429", "HTTP/1.1 400");
+        } finally {
+            for (Socket caller : callers) {
+                caller.close();
+            }
+        }
+    }
+
+    @Test
     @Tag("long")
     void tenThousandWaitingRequestsNeedNoThreadsAndHideNoOutcome(@TempDir Path data) throws Exception {
         assumeThat(shell(data, "ulimit -n 14000 && cd /proc/self/task")).isEmpty();
         List<Socket> callers = new ArrayList<>();
-        try (PbftProcess gateway = start("export _JAVA_OPTIONS=-Xmx6g", "--data", data)) {
+        try (PbftProcess gateway = start("export _JAVA_OPTIONS=-Xmx768m", "--data", data)) {
             String executed = count(1_000_000).join().body();
             Path threads = Path.of("/proc/" + gateway.handle().pid(), "task");
             int before = threads.toFile().list().length;

@@ -25,6 +25,7 @@ import io.pbft.gateway.Routes;
 import io.pbft.protocol.Place;
 import io.pbft.protocol.message.client.Request;
 import io.pbft.support.text.Json;
+import io.pbft.transport.BufferLimit;
 import java.io.BufferedReader;
 import java.io.IOException;
 import java.io.InputStreamReader;
@@ -73,6 +74,7 @@ class GatewayTest {
     private Path data;
 
     private Gateway gateway;
+    private BufferLimit buffers = new BufferLimit(64 << 20);
 
     @BeforeAll
     static void found(@TempDir Path root) throws IOException {
@@ -102,7 +104,8 @@ class GatewayTest {
                         data,
                         Duration.ofDays(1),
                         Optional.empty(),
-                        requestTimeout));
+                        requestTimeout),
+                buffers);
     }
 
     private void start(Duration timeout) throws IOException {
@@ -216,6 +219,135 @@ class GatewayTest {
         String answers = exchange(rawPost("echo/operations", "Content-Length: 1", "1")
                 + "GET /health/live HTTP/1.1\r\nHost: any\r\n\r\n".repeat(1_000));
         assertThat(answers.lines().filter("HTTP/1.1 200 OK"::equals)).hasSize(1_001);
+    }
+
+    @ParameterizedTest
+    @CsvSource({
+        "413, echo/operations, Content-Length: 300000",
+        "404, echo/absent, Content-Length: 1",
+        "415, echo/operations, Content-Length: 1|Content-Encoding: gzip"
+    })
+    void refusalReplacesTheContinueAndEndsTheConnection(int status, String route, String headers) throws IOException {
+        start(PATIENT);
+        try (Socket socket = send(rawPost(route, headers.replace("|", "\r\n") + "\r\nExpect: 100-continue", ""))) {
+            assertThat(status(socket)).isEqualTo(Integer.toString(status));
+            assertThat(socket.getInputStream().readAllBytes()).asString().contains("Connection: close");
+        }
+    }
+
+    @Test
+    void encodedBodyIsRefusedAndNotExecuted() throws IOException {
+        start(PATIENT);
+        for (String encoding : List.of("gzip", "identity, br", "identity\r\nContent-Encoding: unknown")) {
+            assertThat(exchange(
+                            rawPost("count/operations", "Content-Length: 3\r\nContent-Encoding: " + encoding, "zip")))
+                    .startsWith("HTTP/1.1 415")
+                    .contains("Accept-Encoding: identity");
+        }
+        assertThat(exchange(rawPost("count/operations", "Content-Length: 3\r\nContent-Encoding: Identity", "zip")))
+                .contains("\"result\":1,");
+    }
+
+    private Socket send(String text) throws IOException {
+        Socket socket = new Socket();
+        socket.setReceiveBufferSize(4 << 10);
+        socket.connect(new InetSocketAddress(LOOPBACK.getAddress(), gateway.port()));
+        socket.getOutputStream().write(text.getBytes(StandardCharsets.US_ASCII));
+        return socket;
+    }
+
+    private void awaitBuffered(long least, long most) {
+        Eventually.holds("the gateway buffers " + least + " to " + most + " bytes", () -> {
+            long bytes = buffers.totalBytes();
+            return bytes >= least && bytes <= most;
+        });
+    }
+
+    @Test
+    void stalledUploadYieldsItsMemoryAndCanBeRetriedWithItsKey() throws IOException {
+        buffers = new BufferLimit(400_000);
+        start(PATIENT);
+        String large = "1".repeat(200_000);
+        String request = rawPost("echo/operations", "Idempotency-Key: stalled\r\nContent-Length: 200000", large);
+        String first = exchange(request);
+        try (Socket stalled = send(request.substring(0, request.length() - 1))) {
+            awaitBuffered(200_000, 400_000);
+            assertThat(post("echo/queries", large + large.substring(150_000))).startsWith("200 ");
+
+            stalled.getOutputStream().write(("1" + request).getBytes(StandardCharsets.US_ASCII));
+            stalled.shutdownOutput();
+            assertThat(stalled.getInputStream().readAllBytes())
+                    .asString()
+                    .startsWith("HTTP/1.1 429")
+                    .containsSubsequence("Retry-After: 1", "\"rejected\"", "may have executed", "HTTP/1.1 200")
+                    .endsWith(first.substring(first.indexOf("\"seq\"")));
+        }
+    }
+
+    @Test
+    void finishedRequestsReturnTheirMemoryWhileTheConnectionStaysOpen() throws IOException {
+        start(PATIENT);
+        String body = "1".repeat(50_000);
+        String chunk = Integer.toHexString(body.length()) + "\r\n" + body + "\r\n";
+        String pipeline = rawPost("echo/queries", "Content-Length: 50000", body)
+                + rawPost("echo/absent", "Content-Length: 50000", body)
+                + rawPost("count/queries", "Transfer-Encoding: chunked", chunk + "0\r\nTrailer: 1\r\n\r\n")
+                + "GET /health/ready HTTP/1.1\r\nHost: any\r\n\r\n".repeat(100)
+                + "GET /health/live HTTP/1.1\r\nHost: any\r\n\r\n";
+        try (Socket socket = send(pipeline)) {
+            var lines = new BufferedReader(new InputStreamReader(socket.getInputStream(), StandardCharsets.UTF_8));
+            assertThat(lines.lines().anyMatch("live"::equals)).isTrue();
+            // Only the decoder's line buffer remains, if a head was split between two reads.
+            awaitBuffered(0, 400);
+        }
+        for (String end : List.of("zz\r\n", chunk.repeat(5))) {
+            try (Socket socket = send(rawPost("echo/queries", "Transfer-Encoding: chunked", chunk + end))) {
+                assertThat(status(socket)).isIn("400", "413");
+                awaitBuffered(0, 40_000);
+            }
+        }
+        awaitBuffered(0, 0);
+    }
+
+    @ParameterizedTest
+    @CsvSource({"body, disconnect", "body, timeout", "head, disconnect", "pipeline, disconnect", "response, disconnect"
+    })
+    void stalledConnectionCountsUntilItCloses(String stalled, String end) throws IOException {
+        start(cluster.client(), end.equals("timeout") ? Duration.ofSeconds(1) : PATIENT, Optional.empty());
+        String text = switch (stalled) {
+            case "body" -> rawPost("echo/queries", "Content-Length: 200000", "1".repeat(100_000));
+            case "head" -> "GET / HTTP/1.1\r\n" + "a:b\r\n".repeat(1_000);
+            case "pipeline" ->
+                rawPost("count/operations", "Content-Length: 1", "p") + "GET / HTTP/1.1\r\n\r\n".repeat(400);
+            default -> "GET /v1/services/echo/events HTTP/1.1\r\nHost: localhost\r\n\r\n";
+        };
+        cluster.gate = new CompletableFuture<>();
+        try (Socket socket = send(text)) {
+            if (end.equals("timeout")) {
+                assertThat(socket.getInputStream().read()).isEqualTo(-1);
+                awaitBuffered(0, 0);
+                return;
+            }
+            if (stalled.equals("response")) {
+                assertThat(status(socket)).isEqualTo("200");
+                flood();
+            }
+            awaitBuffered(50_000, Long.MAX_VALUE);
+        } finally {
+            cluster.gate.complete(null);
+        }
+        awaitBuffered(0, 0);
+    }
+
+    @Test
+    void connectionThatHoardsHeadersIsClosedAndOthersContinue() throws IOException {
+        buffers = new BufferLimit(100_000);
+        start(PATIENT);
+        try (Socket hoarder = send("GET / HTTP/1.1\r\n" + "a:b\r\n".repeat(1_000))) {
+            hoarder.setSoTimeout((int) PATIENT.dividedBy(2).toMillis());
+            assertThat(hoarder.getInputStream().read()).isEqualTo(-1);
+        }
+        assertThat(post("echo/queries", "1")).startsWith("200 ");
     }
 
     @Test

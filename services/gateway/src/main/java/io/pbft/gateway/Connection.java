@@ -7,6 +7,7 @@ import io.netty.channel.socket.SocketChannel;
 import io.netty.handler.codec.http.HttpContent;
 import io.netty.handler.codec.http.HttpRequest;
 import io.netty.util.ReferenceCountUtil;
+import io.pbft.transport.BufferLimit;
 import java.time.Duration;
 import java.util.ArrayDeque;
 import java.util.Queue;
@@ -26,21 +27,35 @@ import org.slf4j.LoggerFactory;
 final class Connection extends ChannelInboundHandlerAdapter {
     private static final Logger LOG = LoggerFactory.getLogger(Connection.class);
 
+    /** A decoded part of a request, with the bytes that the budget counts for it. */
+    private record Part(Object message, int bytes) {}
+
     private final SocketChannel channel;
+    private final Budget budget;
+    private final BufferLimit.Account account;
+    private final DecoderMeter meter;
     private final Consumer<Exchange> routes;
     private final Duration timeout;
 
     /** The parts of pipelined requests. Reading pauses while there are any. */
-    private final Queue<Object> backlog = new ArrayDeque<>();
+    private final Queue<Part> backlog = new ArrayDeque<>();
 
     private @Nullable Exchange current;
+    private int currentHeadBytes;
     private @Nullable Future<?> deadline;
     private boolean inputEnded;
 
-    Connection(SocketChannel channel, Consumer<Exchange> routes, Duration timeout) {
+    Connection(SocketChannel channel, Budget budget, Consumer<Exchange> routes, Duration timeout) {
         this.channel = channel;
+        this.budget = budget;
+        this.account = budget.openAccount(channel);
+        this.meter = new DecoderMeter(change -> budget.add(account, change));
         this.routes = routes;
         this.timeout = timeout;
+    }
+
+    void install() {
+        channel.pipeline().addLast(meter, meter.newCodec(), this);
     }
 
     @Override
@@ -58,7 +73,13 @@ final class Connection extends ChannelInboundHandlerAdapter {
     }
 
     @Override
-    public void channelRead(ChannelHandlerContext context, Object part) {
+    public void channelRead(ChannelHandlerContext context, Object message) {
+        Part part = new Part(message, meter.takePart());
+        budget.add(account, part.bytes());
+        if (!account.isOpen()) {
+            ReferenceCountUtil.release(message);
+            return;
+        }
         backlog.add(part);
         advance();
     }
@@ -82,15 +103,17 @@ final class Connection extends ChannelInboundHandlerAdapter {
                     return;
                 }
                 current = null;
+                account.add(-currentHeadBytes);
             }
-            Object part = backlog.poll();
+            Part part = backlog.poll();
             if (part == null) {
                 break;
             }
+            account.add(-part.bytes());
             try {
                 receive(part);
             } finally {
-                ReferenceCountUtil.release(part);
+                ReferenceCountUtil.release(part.message());
             }
         }
         if (inputEnded && (current == null || !current.outlivesInput())) {
@@ -100,16 +123,18 @@ final class Connection extends ChannelInboundHandlerAdapter {
         }
     }
 
-    private void receive(Object part) {
+    private void receive(Part part) {
         // Whatever follows a malformed request is discarded.
-        if (current == null && part instanceof HttpRequest request) {
+        if (current == null && part.message() instanceof HttpRequest request) {
             restartDeadline();
-            Exchange started = new Exchange(channel, request, this::restartDeadline);
+            currentHeadBytes = part.bytes();
+            account.add(currentHeadBytes);
+            Exchange started = new Exchange(channel, budget, account, request, this::restartDeadline);
             current = started;
             started.finished.thenRun(this::advance);
             routes.accept(started);
         }
-        if (part instanceof HttpContent content && current != null) {
+        if (part.message() instanceof HttpContent content && current != null) {
             current.receive(content);
         }
     }
@@ -117,9 +142,10 @@ final class Connection extends ChannelInboundHandlerAdapter {
     @Override
     public void channelInactive(ChannelHandlerContext context) {
         restartDeadline();
-        backlog.forEach(ReferenceCountUtil::release);
+        backlog.forEach(part -> ReferenceCountUtil.release(part.message()));
         backlog.clear();
         if (current != null) {
+            current.endUpload();
             current.finished.complete(null);
         }
     }

@@ -4,6 +4,7 @@ import com.fasterxml.jackson.databind.node.ObjectNode;
 import io.netty.buffer.ByteBuf;
 import io.netty.buffer.ByteBufUtil;
 import io.netty.buffer.Unpooled;
+import io.netty.channel.ChannelFuture;
 import io.netty.channel.socket.SocketChannel;
 import io.netty.handler.codec.http.DefaultFullHttpResponse;
 import io.netty.handler.codec.http.DefaultHttpContent;
@@ -19,7 +20,7 @@ import io.netty.handler.codec.http.HttpVersion;
 import io.netty.handler.codec.http.LastHttpContent;
 import io.pbft.crypto.Bytes;
 import io.pbft.protocol.Place;
-import java.io.ByteArrayOutputStream;
+import io.pbft.transport.BufferLimit;
 import java.nio.charset.StandardCharsets;
 import java.time.Instant;
 import java.util.Date;
@@ -28,6 +29,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.RejectedExecutionException;
 import java.util.concurrent.ScheduledExecutorService;
 import java.util.function.Consumer;
+import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -38,9 +40,10 @@ import org.jspecify.annotations.Nullable;
 final class Exchange {
     static final String JSON = "application/json";
     static final String EVENTS = "text/event-stream";
+    private static final Pattern NO_ENCODING = Pattern.compile("(?i)(identity)?");
 
-    /** A body that a route has requested. Other bodies are discarded. */
-    private record Upload(ByteArrayOutputStream content, int bytesMax, Consumer<Bytes> receiver) {}
+    /** A body that a route has requested. Other bodies are discarded. The heap buffer needs no release. */
+    private record Upload(ByteBuf content, Consumer<Bytes> receiver) {}
 
     final HttpRequest request;
 
@@ -52,21 +55,35 @@ final class Exchange {
 
     private final HttpResponse response = new DefaultHttpResponse(HttpVersion.HTTP_1_1, HttpResponseStatus.OK);
     private final SocketChannel channel;
+    private final Budget budget;
+    private final BufferLimit.Account account;
     private final Runnable onProgress;
     private @Nullable Upload upload;
     private @Nullable Place resumedAfter;
     private boolean keepAlive;
     private boolean malformed;
+
+    /** Whether the caller may be withholding its body, because it has received no "100 Continue". */
+    private boolean awaitsContinue;
+
     private boolean received;
     private boolean stream;
     private boolean ended;
 
     /** @param onProgress runs after each completed write */
-    Exchange(SocketChannel channel, HttpRequest request, Runnable onProgress) {
+    Exchange(
+            SocketChannel channel,
+            Budget budget,
+            BufferLimit.Account account,
+            HttpRequest request,
+            Runnable onProgress) {
         this.channel = channel;
+        this.budget = budget;
+        this.account = account;
         this.request = request;
         this.onProgress = onProgress;
         this.keepAlive = HttpUtil.isKeepAlive(request);
+        this.awaitsContinue = HttpUtil.is100ContinueExpected(request);
         responseHeaders()
                 .set("Cache-Control", "no-store")
                 .set("X-Content-Type-Options", "nosniff")
@@ -108,9 +125,6 @@ final class Exchange {
         if (hosts > 1 || (hosts == 0 && !request.protocolVersion().equals(HttpVersion.HTTP_1_0))) {
             throw new RequestException(400, "expected exactly one Host header, found " + hosts);
         }
-        if (HttpUtil.is100ContinueExpected(request)) {
-            channel.writeAndFlush(new DefaultFullHttpResponse(HttpVersion.HTTP_1_1, HttpResponseStatus.CONTINUE));
-        }
     }
 
     private RequestException malformed() {
@@ -124,7 +138,17 @@ final class Exchange {
         if (HttpUtil.getContentLength(request, 0L) > bytesMax) {
             throw tooLarge(bytesMax);
         }
-        upload = new Upload(new ByteArrayOutputStream(), bytesMax, receiver);
+        if (!request.headers().getAll("Content-Encoding").stream().allMatch(NO_ENCODING.asMatchPredicate())) {
+            responseHeaders().set("Accept-Encoding", "identity");
+            throw new RequestException(
+                    415,
+                    "the gateway cannot decode this Content-Encoding. Send the body uncompressed, without that header");
+        }
+        upload = new Upload(Unpooled.buffer(0, bytesMax), receiver);
+        if (awaitsContinue) {
+            awaitsContinue = false;
+            channel.writeAndFlush(new DefaultFullHttpResponse(HttpVersion.HTTP_1_1, HttpResponseStatus.CONTINUE));
+        }
     }
 
     private RequestException tooLarge(int bytesMax) {
@@ -133,26 +157,46 @@ final class Exchange {
     }
 
     void receive(HttpContent part) {
-        Upload wanted = upload;
-        upload = null;
         if (part.decoderResult().isFailure()) {
+            endUpload();
             refuse(malformed());
             return;
         }
         received = !malformed && part instanceof LastHttpContent;
+        Upload wanted = upload;
         if (wanted == null) {
             return;
         }
-        if (wanted.content().size() + part.content().readableBytes() > wanted.bytesMax()) {
-            refuse(tooLarge(wanted.bytesMax()));
-            return;
-        }
-        wanted.content().writeBytes(ByteBufUtil.getBytes(part.content()));
-        if (received) {
-            wanted.receiver().accept(Bytes.wrap(wanted.content().toByteArray()));
+        ByteBuf body = wanted.content();
+        if (part.content().readableBytes() > body.maxWritableBytes()) {
+            endUpload();
+            refuse(tooLarge(body.maxCapacity()));
+        } else if (received) {
+            // From here on, the client's limit of outstanding bytes counts the body.
+            endUpload();
+            wanted.receiver().accept(Bytes.wrap(ByteBufUtil.getBytes(body.writeBytes(part.content()))));
         } else {
-            upload = wanted;
+            int before = body.capacity();
+            budget.growUpload(this, account, body.writeBytes(part.content()).capacity() - before);
         }
+    }
+
+    /** Frees the memory of an incomplete body, whose remainder is then discarded. */
+    void endUpload() {
+        if (upload != null) {
+            budget.endUpload(this, account, upload.content().capacity());
+            upload = null;
+        }
+    }
+
+    /** The status is not 503, which would promise that no earlier request with the same key has executed. */
+    void refuseUpload() {
+        endUpload();
+        responseHeaders().set("Retry-After", "1");
+        refuse(new RequestException(
+                429,
+                "the gateway has no memory for the rest of this body, and did not send the request. Retry it, or"
+                        + " restart the gateway with a larger heap"));
     }
 
     void refuse(RequestException reason) {
@@ -231,6 +275,8 @@ final class Exchange {
     }
 
     private void writeHead(int code, String type) {
+        // The next bytes could be either the withheld body or a new request.
+        keepAlive &= received || !awaitsContinue;
         responseHeaders()
                 .set("Content-Type", type)
                 .set("Date", Date.from(Instant.now()))
@@ -244,13 +290,18 @@ final class Exchange {
 
     private void write(HttpContent part, CompletableFuture<Void> written) {
         ended = part instanceof LastHttpContent;
-        channel.writeAndFlush(part).addListener(result -> {
+        int size = part.content().readableBytes();
+        ChannelFuture write = channel.writeAndFlush(part);
+        int unsentBytes = write.isDone() ? 0 : size;
+        budget.add(account, unsentBytes);
+        write.addListener(result -> {
+            account.add(-unsentBytes);
             onProgress.run();
             written.complete(null);
             if (!result.isSuccess()) {
                 channel.close();
             } else if (part instanceof LastHttpContent) {
-                if (malformed) {
+                if (malformed || (awaitsContinue && !received)) {
                     // The request has no recognizable end, so the caller must close the connection.
                     channel.shutdownOutput();
                 }

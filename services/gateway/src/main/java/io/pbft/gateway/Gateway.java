@@ -13,12 +13,11 @@ import io.netty.channel.group.DefaultChannelGroup;
 import io.netty.channel.nio.NioIoHandler;
 import io.netty.channel.socket.SocketChannel;
 import io.netty.channel.socket.nio.NioServerSocketChannel;
-import io.netty.handler.codec.http.HttpDecoderConfig;
-import io.netty.handler.codec.http.HttpServerCodec;
 import io.netty.handler.ssl.SslHandler;
 import io.pbft.client.ClientConfig;
 import io.pbft.protocol.Predecessor;
 import io.pbft.support.cluster.KnownEras;
+import io.pbft.transport.BufferLimit;
 import java.io.IOException;
 import java.lang.management.ManagementFactory;
 import java.net.InetSocketAddress;
@@ -34,18 +33,18 @@ import javax.net.ssl.SSLContext;
 
 /** Starts and stops the parts of an HTTP gateway. */
 public final class Gateway implements AutoCloseable {
+    private static final long HEAP_BYTES = Runtime.getRuntime().maxMemory();
     private static final int CONNECTIONS_MAX = connectionsMax();
     private static final int WORKERS = Math.max(2, Runtime.getRuntime().availableProcessors());
 
-    /** A connection can buffer the headers and body of a request, and the pipelined requests of one read. */
-    private static final int HEAP_BYTES_PER_CONNECTION = 512 << 10;
+    /** Leaves each connection 16 KiB of the budget, in addition to the state of its socket and of TLS. */
+    private static final int HEAP_BYTES_PER_CONNECTION = 64 << 10;
 
     private static final int READ_BYTES_MAX = 8 << 10;
 
     /** The index needs about 140 bytes for a key, so it fills just over a quarter of the heap. */
     private static final int HEAP_BYTES_PER_KEY = 512;
 
-    private static final int HEADER_BYTES_MAX = 32 << 10;
     private static final Duration CLOSE_TIMEOUT = Duration.ofSeconds(1);
 
     /**
@@ -73,6 +72,7 @@ public final class Gateway implements AutoCloseable {
     private final EventLoopGroup loop;
 
     private final ChannelGroup connections;
+    private final Budget budget;
     private final KeyedOperations operations;
     private final EraProofs eras;
     private final Routes routes;
@@ -80,11 +80,18 @@ public final class Gateway implements AutoCloseable {
 
     /** @throws IOException if the address cannot be bound */
     public Gateway(ClientConfig cluster, Access access, Settings settings) throws IOException {
+        this(cluster, access, settings, new BufferLimit(HEAP_BYTES / 4));
+    }
+
+    /** @param buffers the limit for the requests and unsent responses of all connections */
+    public Gateway(ClientConfig cluster, Access access, Settings settings, BufferLimit buffers) throws IOException {
+        budget = new Budget(buffers);
+        int sentBytesMax = (int) Math.min(cluster.outstandingBytesMax(), HEAP_BYTES / 8);
         ClientConfig config = cluster.withCallbacks(callbacks)
-                .withOutstandingMax(Math.max(cluster.outstandingMax(), CONNECTIONS_MAX), cluster.outstandingBytesMax())
+                .withOutstandingMax(Math.max(cluster.outstandingMax(), CONNECTIONS_MAX), sentBytesMax)
                 .withWhenFull(ClientConfig.WhenFull.FAIL_FAST)
                 .withCloseTimeout(CLOSE_TIMEOUT);
-        int keysMax = (int) Math.min(Integer.MAX_VALUE, Runtime.getRuntime().maxMemory() / HEAP_BYTES_PER_KEY);
+        int keysMax = (int) Math.min(Integer.MAX_VALUE, HEAP_BYTES / HEAP_BYTES_PER_KEY);
         // Only the configuration of era 0 names the predecessor.
         Optional<Predecessor> predecessor =
                 KnownEras.loadBeside(settings.configFile(), config.cluster()).configs().stream()
@@ -125,7 +132,7 @@ public final class Gateway implements AutoCloseable {
 
     /** Reserves file descriptors, because the gateway stops if it cannot create a file for its keys. */
     private static int connectionsMax() {
-        long byHeap = Math.max(1_024, Math.min(16_384, Runtime.getRuntime().maxMemory() / HEAP_BYTES_PER_CONNECTION));
+        long byHeap = Math.max(1_024, Math.min(16_384, HEAP_BYTES / HEAP_BYTES_PER_CONNECTION));
         return ManagementFactory.getOperatingSystemMXBean() instanceof UnixOperatingSystemMXBean unix
                 ? (int) Math.min(byHeap, unix.getMaxFileDescriptorCount() / 4 * 3)
                 : (int) byHeap;
@@ -141,12 +148,7 @@ public final class Gateway implements AutoCloseable {
             engine.setUseClientMode(false);
             channel.pipeline().addLast(new SslHandler(engine, workers));
         });
-        HttpDecoderConfig limits = new HttpDecoderConfig()
-                .setMaxInitialLineLength(HEADER_BYTES_MAX)
-                .setMaxHeaderSize(HEADER_BYTES_MAX);
-        // Connection limits the pipelined requests by pausing its reads.
-        HttpServerCodec codec = new HttpServerCodec(limits, Integer.MAX_VALUE);
-        channel.pipeline().addLast(codec, new Connection(channel, routes::accept, timeout));
+        new Connection(channel, budget, routes::accept, timeout).install();
     }
 
     static ThreadFactory threads(String name) {
