@@ -2,6 +2,7 @@
 module io.pbft.etcd {
     requires transitive io.pbft.client;
     requires transitive io.pbft.replica;
+    requires io.pbft.transport;
     requires com.fasterxml.jackson.core;
     requires com.fasterxml.jackson.databind;
     requires com.google.protobuf;

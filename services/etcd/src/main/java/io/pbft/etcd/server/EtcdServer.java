@@ -23,6 +23,8 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /**
  * A server for etcd clients that is backed by a pbft cluster. It serves gRPC and the JSON gateway on one port.
@@ -31,6 +33,7 @@ import org.jspecify.annotations.Nullable;
  * server, so run it on their machine or in their process. This class is thread-safe.
  */
 public final class EtcdServer implements AutoCloseable {
+    private static final Logger LOG = LoggerFactory.getLogger(EtcdServer.class);
     private static final int THREADS_MAX = 4;
     private static final int SHUTDOWN_SECONDS_MAX = 5;
     private static final long BUFFER_BYTES_MAX = 1 << 30;
@@ -110,6 +113,11 @@ public final class EtcdServer implements AutoCloseable {
         return new ChannelInitializer<>() {
             @Override
             protected void initChannel(Channel channel) {
+                if (buffers.hasTooManyConnections()) {
+                    LOG.warn("Rejected a connection because too many are open. Raise the heap size.");
+                    channel.close();
+                    return;
+                }
                 if (tls != null) {
                     channel.pipeline().addLast(tls.newHandler(channel.alloc()));
                 }

@@ -33,6 +33,10 @@ import org.jspecify.annotations.Nullable;
 final class GrpcConnection extends Http2EventAdapter {
     private static final int WINDOW_BYTES = 1 << 20;
     private static final int STREAMS_MAX = 100_000;
+
+    /** The objects of a stream and its call, which exist even if it has sent no data. */
+    private static final int STREAM_BYTES = 512;
+
     private static final AsciiString TIMEOUT_HEADER = AsciiString.cached("grpc-timeout");
     private static final AsciiString HAS_LEADER_HEADER = AsciiString.cached("hasleader");
 
@@ -142,7 +146,13 @@ final class GrpcConnection extends Http2EventAdapter {
     }
 
     @Override
+    public void onStreamActive(Http2Stream stream) {
+        account.add(STREAM_BYTES);
+    }
+
+    @Override
     public void onStreamClosed(Http2Stream stream) {
+        account.add(-STREAM_BYTES);
         GrpcCall call = stream.getProperty(callKey);
         if (call != null) {
             call.endWithoutStatus();

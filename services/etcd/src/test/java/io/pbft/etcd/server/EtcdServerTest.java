@@ -52,7 +52,9 @@ import java.util.Map;
 import java.util.TreeMap;
 import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.AfterAll;
+import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.MethodOrderer;
 import org.junit.jupiter.api.Order;
 import org.junit.jupiter.api.Tag;
@@ -100,7 +102,17 @@ class EtcdServerTest {
                 .start();
         server = start(ListenOptions.loopback(ANY_PORT));
         server.ready().get(TIMEOUT_SECONDS, TimeUnit.SECONDS);
+    }
+
+    /** Each test has its own connection, because the streams that it leaves open count against the buffer limit. */
+    @BeforeEach
+    void connectClient() throws Exception {
         grpc = new GrpcTestClient(server.address());
+    }
+
+    @AfterEach
+    void closeClient() {
+        grpc.close();
     }
 
     private static EtcdServer start(ListenOptions listen) throws IOException {
@@ -109,7 +121,6 @@ class EtcdServerTest {
 
     @AfterAll
     static void stop() {
-        grpc.close();
         server.close();
         cluster.close();
     }
@@ -244,6 +255,28 @@ class EtcdServerTest {
         assertThat(grpc.call(RANGE, RangeRequest.of(key), RangeResponse.class).count())
                 .isOne();
         assertThat(BUFFERS.totalBytes()).isLessThan(600_000);
+    }
+
+    @Test
+    void streamsWithoutDataAndIdleConnectionsAreLimited() throws Exception {
+        BufferLimit small = new BufferLimit(32 << 10);
+        try (EtcdServer limited = EtcdServer.start(
+                        cluster.clientConfig(0), ClusterEtcd.Options.DEFAULT, ListenOptions.loopback(ANY_PORT), small);
+                GrpcTestClient first = new GrpcTestClient(limited.address());
+                GrpcTestClient second = new GrpcTestClient(limited.address())) {
+            first.ping(1);
+            second.ping(1);
+            try (Socket third =
+                    new Socket(ANY_PORT.getAddress(), limited.address().getPort())) {
+                third.setSoTimeout((int) TimeUnit.SECONDS.toMillis(TIMEOUT_SECONDS));
+                assertThat(third.getInputStream().read()).isEqualTo(-1);
+            }
+            for (int i = 0; i < 65; i++) {
+                first.open(PUT);
+            }
+            assertThat(first.awaitClosed()).isTrue();
+            assertThat(second.ping(2)).isEqualTo(2);
+        }
     }
 
     @Test
