@@ -2,6 +2,7 @@
 module io.pbft.zookeeper {
     requires transitive io.pbft.client;
     requires transitive io.pbft.replica;
+    requires io.pbft.transport;
     requires io.netty.buffer;
     requires io.netty.codec;
     requires io.netty.common;

@@ -17,6 +17,11 @@ final class FrameDecoder extends ByteToMessageDecoder {
 
     private boolean awaitingFirstFrame = true;
 
+    /** Returns the memory that an incomplete frame occupies. */
+    int bufferedBytes() {
+        return internalBuffer().capacity();
+    }
+
     @Override
     protected void decode(ChannelHandlerContext context, ByteBuf in, List<Object> out) {
         if (in.readableBytes() < Integer.BYTES) {

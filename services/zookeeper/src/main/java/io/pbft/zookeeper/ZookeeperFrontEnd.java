@@ -22,6 +22,7 @@ import io.pbft.crypto.Bytes;
 import io.pbft.protocol.Emitted;
 import io.pbft.protocol.Place;
 import io.pbft.protocol.service.Service;
+import io.pbft.transport.BufferLimit;
 import io.pbft.zookeeper.core.Effects;
 import io.pbft.zookeeper.core.FrontEnd;
 import io.pbft.zookeeper.core.ProcessInfo;
@@ -74,6 +75,9 @@ public final class ZookeeperFrontEnd implements AutoCloseable {
     /** Reading from a client stops while this many bytes are waiting to be sent to it. */
     private static final int UNSENT_BYTES_MAX = 4 << 20;
 
+    /** Reading from a client also stops while its outstanding requests occupy this many bytes. */
+    private static final long REQUEST_BYTES_MAX = Runtime.getRuntime().maxMemory() / 32;
+
     @SuppressWarnings("deprecation") // The replacement does not exist in Netty 4.1, which an application may select.
     private final EventLoopGroup group =
             new io.netty.channel.nio.NioEventLoopGroup(1, new DefaultThreadFactory("pbft-zookeeper", true));
@@ -82,6 +86,7 @@ public final class ZookeeperFrontEnd implements AutoCloseable {
     private final PbftClient client;
     private final Channel listener;
     private final FrontEnd core;
+    private final BufferLimit buffers;
     private final Map<Long, ClientSocket> sockets = new HashMap<>();
 
     /** The sockets to flush in the next {@link #poll}. */
@@ -94,7 +99,8 @@ public final class ZookeeperFrontEnd implements AutoCloseable {
     private boolean pollQueued;
     private boolean stopped;
 
-    private ZookeeperFrontEnd(ClientConfig config, InetSocketAddress listen) throws IOException {
+    private ZookeeperFrontEnd(ClientConfig config, InetSocketAddress listen, BufferLimit buffers) throws IOException {
+        this.buffers = buffers;
         Channel bound = null;
         try {
             bound = Acceptor.bind(group, listen, channel -> runOrStop(() -> accept(channel)));
@@ -123,7 +129,12 @@ public final class ZookeeperFrontEnd implements AutoCloseable {
      * @throws IOException if the address cannot be bound
      */
     public static ZookeeperFrontEnd start(ClientConfig config, InetSocketAddress listen) throws IOException {
-        ZookeeperFrontEnd frontEnd = new ZookeeperFrontEnd(config, listen);
+        return start(config, listen, new BufferLimit(Runtime.getRuntime().maxMemory() / 4));
+    }
+
+    static ZookeeperFrontEnd start(ClientConfig config, InetSocketAddress listen, BufferLimit buffers)
+            throws IOException {
+        ZookeeperFrontEnd frontEnd = new ZookeeperFrontEnd(config, listen, buffers);
         frontEnd.loop.scheduleWithFixedDelay(frontEnd::requestPoll, 0, TICK_MILLIS, TimeUnit.MILLISECONDS);
         frontEnd.listener.config().setAutoRead(true);
         frontEnd.subscribe();
@@ -230,7 +241,7 @@ public final class ZookeeperFrontEnd implements AutoCloseable {
         channel.config()
                 .setTcpNoDelay(true)
                 .setWriteBufferWaterMark(new WriteBufferWaterMark(UNSENT_BYTES_MAX, UNSENT_BYTES_MAX));
-        channel.pipeline().addLast(new FrameDecoder(), socket);
+        channel.pipeline().addLast(socket.decoder, socket);
         InetSocketAddress from = channel.remoteAddress();
         core.onConnected(socket.number, from.getAddress().getHostAddress(), from.getPort(), now());
     }
@@ -259,6 +270,12 @@ public final class ZookeeperFrontEnd implements AutoCloseable {
     private final class ClientSocket extends ChannelInboundHandlerAdapter {
         final long number;
         final Channel channel;
+        final FrameDecoder decoder = new FrameDecoder();
+        private final BufferLimit.Account account;
+
+        // The input that the account included at the last flush.
+        private long requestBytes;
+        private int decoderBytes;
 
         /** Whether reading has stopped, and the connection closes after all queued data has been sent. */
         boolean closeAfterFlush;
@@ -266,11 +283,14 @@ public final class ZookeeperFrontEnd implements AutoCloseable {
         ClientSocket(long number, Channel channel) {
             this.number = number;
             this.channel = channel;
+            this.account = buffers.openAccount(channel);
         }
 
         void send(ByteBuffer data) {
-            // A void promise reports a failure to exceptionCaught.
-            channel.write(Unpooled.wrappedBuffer(data), channel.voidPromise());
+            if (account.isOpen()) {
+                account.addUntilDone(data.remaining(), channel.write(Unpooled.wrappedBuffer(data)))
+                        .addListener(ChannelFutureListener.CLOSE_ON_FAILURE);
+            }
         }
 
         void flush() {
@@ -278,11 +298,16 @@ public final class ZookeeperFrontEnd implements AutoCloseable {
                 channel.write(Unpooled.EMPTY_BUFFER).addListener(ChannelFutureListener.CLOSE);
             }
             channel.flush();
+            long before = requestBytes + decoderBytes;
+            requestBytes = core.requestBytes(number);
+            decoderBytes = decoder.bufferedBytes();
+            account.add(requestBytes + decoderBytes - before);
             updateReading();
         }
 
         private void updateReading() {
-            channel.config().setAutoRead(!closeAfterFlush && channel.isWritable() && !core.isConnectionFull(number));
+            boolean full = core.isConnectionFull(number) || requestBytes >= REQUEST_BYTES_MAX;
+            channel.config().setAutoRead(!closeAfterFlush && channel.isWritable() && !full);
         }
 
         @Override
@@ -291,7 +316,7 @@ public final class ZookeeperFrontEnd implements AutoCloseable {
                 if (message instanceof String word) {
                     send(StandardCharsets.UTF_8.encode(core.fourLetterResponse(word, processInfo(), now())));
                     closeAfterFlush = true;
-                } else {
+                } else if (account.isOpen()) {
                     core.onFrame(number, (byte[]) message, now());
                 }
                 updateReading();

@@ -200,6 +200,11 @@ final class ClientHandler {
                 request.syncPath = request.bodyReader().string();
                 unsentSyncs.add(request);
                 syncingConnections.add(connection.number);
+            } else if (WriteRequests.isWrite(request.opcode) && writes.isFull()) {
+                // An error reply would let the client's later writes overtake this one.
+                effects.log("Closed the connection from " + connection.address + " because too many writes are"
+                        + " waiting for the cluster. Write more slowly, or give the front end a larger heap.");
+                close(connection);
             } else if (WriteRequests.isWrite(request.opcode)) {
                 Write write = new AclLimit(connection.authIds)
                         .clearOversizedAcls(WriteRequests.read(request.opcode, request.bodyReader()));

@@ -14,6 +14,9 @@ final class Connection {
     /** Reading from a connection stops while it has this many outstanding requests. */
     static final int REQUESTS_MAX = 1_000;
 
+    /** The memory of a request's objects, without its frame. */
+    static final int REQUEST_OVERHEAD_BYTES = 128;
+
     /** How long a client may take to send its connect request, or to read the last replies of a closing connection. */
     static final int SESSIONLESS_TIMEOUT_MILLIS = 10_000;
 
@@ -101,6 +104,17 @@ final class Connection {
 
     Caller caller(int client) {
         return new Caller(List.copyOf(authIds), client);
+    }
+
+    long requestBytes() {
+        long bytes = 0;
+        for (Request request : requests) {
+            bytes += REQUEST_OVERHEAD_BYTES + request.frame.length;
+        }
+        for (byte[] frame : deferredFrames) {
+            bytes += REQUEST_OVERHEAD_BYTES + frame.length;
+        }
+        return bytes;
     }
 
     boolean isFull() {

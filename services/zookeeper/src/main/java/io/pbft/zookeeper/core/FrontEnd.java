@@ -37,7 +37,7 @@ public final class FrontEnd {
      *
      * @param frontEndId a random positive number that identifies this run of the front end
      * @param client the front end's client ID in the cluster
-     * @param treeBytesMax the memory that the tree may use
+     * @param treeBytesMax the memory that the tree may use. Queued writes may have a quarter of this size
      */
     public record Settings(long frontEndId, int client, long treeBytesMax) {}
 
@@ -97,7 +97,7 @@ public final class FrontEnd {
         this.passwordGenerator = passwordGenerator;
         this.effects = effects;
         this.gate = new OutputGate(effects);
-        this.writes = new WriteQueue(settings.frontEndId());
+        this.writes = new WriteQueue(settings.frontEndId(), settings.treeBytesMax() / 4);
     }
 
     /** @param address the client's IP address in text form */
@@ -137,6 +137,12 @@ public final class FrontEnd {
     public boolean isConnectionFull(long connection) {
         Connection from = connections.get(connection);
         return from != null && from.isFull();
+    }
+
+    /** Returns the memory of a connection's outstanding requests. */
+    public long requestBytes(long connection) {
+        Connection from = connections.get(connection);
+        return from == null ? 0 : from.requestBytes();
     }
 
     /** Processes the result of an operation or query. */

@@ -18,6 +18,8 @@ final class WriteQueue {
     private record QueuedWrite(SessionWrite write, int bytes) {}
 
     private final long frontEndId;
+    private final long bytesMax;
+    private long queuedBytes;
     private final ArrayDeque<QueuedWrite> queuedWrites = new ArrayDeque<>();
     private List<SessionWrite> writesInFlight = List.of();
 
@@ -27,13 +29,26 @@ final class WriteQueue {
     private int sentPartCount;
     private boolean partInFlight;
 
-    WriteQueue(long frontEndId) {
+    WriteQueue(long frontEndId, long bytesMax) {
         this.frontEndId = frontEndId;
+        this.bytesMax = bytesMax;
+    }
+
+    /** Writes outlive their connections, so the limits of the connections do not bound this queue. */
+    boolean isFull() {
+        return queuedBytes + (long) queuedWrites.size() * Connection.REQUEST_OVERHEAD_BYTES > bytesMax;
     }
 
     /** @param bytes the size that {@link TreeRequest#sizeOf} returned */
     void add(SessionWrite write, int bytes) {
         queuedWrites.add(new QueuedWrite(write, bytes));
+        queuedBytes += bytes;
+    }
+
+    private QueuedWrite removeFirst() {
+        QueuedWrite first = queuedWrites.remove();
+        queuedBytes -= first.bytes();
+        return first;
     }
 
     /** Returns the next operation, or empty if the queue is empty or an operation is in flight. */
@@ -49,7 +64,7 @@ final class WriteQueue {
         while (!queuedWrites.isEmpty()
                 && writes.size() < TreeRequest.WRITES_MAX
                 && queuedWrites.element().bytes() <= capacity) {
-            QueuedWrite first = queuedWrites.remove();
+            QueuedWrite first = removeFirst();
             writes.add(first.write());
             capacity -= first.bytes();
         }
@@ -68,7 +83,7 @@ final class WriteQueue {
             return new TreeRequest.Part(frontEndId, sentPartCount++, part);
         }
         TreeRequest whole = new TreeRequest.Whole(frontEndId, sentPartCount);
-        writesInFlight = List.of(queuedWrites.remove().write());
+        writesInFlight = List.of(removeFirst().write());
         resetUpload();
         return whole;
     }
@@ -88,7 +103,7 @@ final class WriteQueue {
     List<SessionWrite> onFailed() {
         List<SessionWrite> lost = writesInFlight;
         if (partInFlight) {
-            lost = List.of(queuedWrites.remove().write());
+            lost = List.of(removeFirst().write());
             resetUpload();
         }
         onCompleted();

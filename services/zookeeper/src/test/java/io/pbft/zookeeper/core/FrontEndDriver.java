@@ -19,8 +19,7 @@ final class FrontEndDriver implements Effects {
     record Reply(int xid, long zxid, int error, JuteReader body) {}
 
     final TreeDriver tree = new TreeDriver();
-    final FrontEnd frontEnd =
-            new FrontEnd(new FrontEnd.Settings(1, 0, Long.MAX_VALUE), () -> Bytes.wrap(new byte[16]), this);
+    final FrontEnd frontEnd;
     final TreeSet<Long> closed = new TreeSet<>();
     final TreeSet<Long> aborted = new TreeSet<>();
 
@@ -35,6 +34,14 @@ final class FrontEndDriver implements Effects {
     private final ArrayDeque<Runnable> writes = new ArrayDeque<>();
     private final ArrayDeque<Runnable> reads = new ArrayDeque<>();
     private int xid;
+
+    FrontEndDriver() {
+        this(Long.MAX_VALUE);
+    }
+
+    FrontEndDriver(long treeBytesMax) {
+        frontEnd = new FrontEnd(new FrontEnd.Settings(1, 0, treeBytesMax), () -> Bytes.wrap(new byte[16]), this);
+    }
 
     long connect(String address) {
         long connection = frames.size() + 1L;

@@ -12,6 +12,7 @@ import io.pbft.zookeeper.tree.internal.Errors;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
+import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
 
 class FrontEndTest {
@@ -78,6 +79,20 @@ class FrontEndTest {
         assertThat(driver.nextReply(client).xid()).as("the watch notification").isEqualTo(-1);
         assertThat(driver.nextReply(client).error()).isZero();
         assertThat(driver.hasReply(client)).isFalse();
+    }
+
+    @Test
+    void writesOfDepartedClientsFillTheQueueOnlyUntilTheyExecute() {
+        FrontEndDriver small = new FrontEndDriver(1_000_000);
+        List<Long> writers = Stream.generate(small::openSession).limit(5).toList();
+        for (long writer : writers.subList(0, 4)) {
+            small.deliver(writer, setData("/absent", Bytes.wrap(new byte[100_000])));
+            small.frontEnd.onDisconnected(writer, small.now);
+        }
+        assertThat(small.closed).containsExactly(writers.get(3));
+
+        small.settle();
+        assertThat(small.call(writers.get(4), create("/a", OPEN)).error()).isZero();
     }
 
     @Test
