@@ -2,6 +2,7 @@
 module io.pbft.guest {
     requires transitive io.pbft.client;
     requires transitive io.pbft.replica;
+    requires io.pbft.transport;
     requires io.netty.buffer;
     requires io.netty.common;
     requires io.netty.transport;

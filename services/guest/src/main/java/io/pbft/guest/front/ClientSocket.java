@@ -3,8 +3,11 @@ package io.pbft.guest.front;
 import io.netty.buffer.Unpooled;
 import io.netty.channel.ChannelProgressiveFuture;
 import io.netty.channel.ChannelProgressiveFutureListener;
+import io.netty.channel.ChannelPromise;
+import io.netty.channel.FixedRecvByteBufAllocator;
 import io.netty.channel.WriteBufferWaterMark;
 import io.netty.channel.socket.SocketChannel;
+import io.pbft.transport.BufferLimit;
 import java.nio.ByteBuffer;
 import java.util.function.LongSupplier;
 
@@ -13,11 +16,17 @@ final class ClientSocket {
     /** The unwritten output above which no more is fetched from the guest. */
     private static final int UNSENT_BYTES_MAX = 256 << 10;
 
+    /** Every connection may buffer one read, even if the forwarder's limit for input is reached. */
+    private static final int READ_BYTES_MAX = 8 << 10;
+
+    private static final int READS_PER_TURN = 16;
+
     /** How long a closed connection waits for its client to read more output or to close its side. */
     private static final long LINGER_MILLIS = 30_000;
 
     final int connectionId;
     private final SocketChannel channel;
+    private final BufferLimit.Account account;
     private final LongSupplier clockMillis;
     private final Runnable onOutputEnded;
     private boolean outputEndRequested;
@@ -41,14 +50,22 @@ final class ClientSocket {
         }
     };
 
-    ClientSocket(int connectionId, SocketChannel channel, LongSupplier clockMillis, Runnable onOutputEnded) {
+    ClientSocket(
+            int connectionId,
+            SocketChannel channel,
+            BufferLimit buffers,
+            LongSupplier clockMillis,
+            Runnable onOutputEnded) {
         this.connectionId = connectionId;
         this.channel = channel;
+        this.account = buffers.openAccount(channel, this::close);
         this.clockMillis = clockMillis;
         this.onOutputEnded = onOutputEnded;
         channel.config()
                 .setTcpNoDelay(true)
                 .setAllowHalfClosure(true)
+                .setRecvByteBufAllocator(
+                        new FixedRecvByteBufAllocator(READ_BYTES_MAX).maxMessagesPerRead(READS_PER_TURN))
                 .setWriteBufferWaterMark(new WriteBufferWaterMark(UNSENT_BYTES_MAX, UNSENT_BYTES_MAX));
     }
 
@@ -61,8 +78,8 @@ final class ClientSocket {
     }
 
     void send(ByteBuffer data) {
-        channel.write(
-                Unpooled.wrappedBuffer(data), channel.newProgressivePromise().addListener(writeProgressListener));
+        ChannelPromise written = channel.newProgressivePromise().addListener(writeProgressListener);
+        account.addUntilDone(data.remaining(), channel.write(Unpooled.wrappedBuffer(data), written));
     }
 
     void flush() {

@@ -32,6 +32,7 @@ import io.pbft.guest.wire.GuestRequest;
 import io.pbft.guest.wire.StepResult;
 import io.pbft.protocol.Emitted;
 import io.pbft.protocol.Place;
+import io.pbft.transport.BufferLimit;
 import java.io.IOException;
 import java.net.InetSocketAddress;
 import java.security.SecureRandom;
@@ -67,6 +68,8 @@ public final class Forwarder implements AutoCloseable {
     private final InetSocketAddress address;
     private final PbftClient client;
     private final ForwarderCore core;
+    private final BufferLimit unsentOutput =
+            new BufferLimit(Runtime.getRuntime().maxMemory() / 4);
     private final Map<Integer, ClientSocket> sockets = new HashMap<>();
 
     /** The sockets to flush in the next {@link #poll}. */
@@ -256,7 +259,8 @@ public final class Forwarder implements AutoCloseable {
             lastConnectionId = (lastConnectionId + 1) & Integer.MAX_VALUE;
         } while (sockets.containsKey(lastConnectionId) || !core.isConnectionIdFree(lastConnectionId));
         int number = lastConnectionId;
-        ClientSocket socket = new ClientSocket(number, channel, Forwarder::now, () -> markForFlush(number));
+        ClientSocket socket =
+                new ClientSocket(number, channel, unsentOutput, Forwarder::now, () -> markForFlush(number));
         if (!core.onConnected(number)) {
             LOG.warn("Rejected a connection because the limit of {} is reached.", GuestLimits.CONNECTIONS_MAX);
             channel.close();

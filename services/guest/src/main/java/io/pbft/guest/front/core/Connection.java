@@ -46,6 +46,10 @@ final class Connection {
         return disconnected;
     }
 
+    int pendingBytes() {
+        return pendingInput.size();
+    }
+
     boolean wantsInput() {
         return !inputEnded && pendingInput.size() < BUFFER_BYTES;
     }
@@ -79,9 +83,8 @@ final class Connection {
     }
 
     void acknowledge(SocketOutput output) {
-        pendingInput = output.acceptedBytes() == pendingInput.size()
-                ? Bytes.EMPTY
-                : pendingInput.view(output.acceptedBytes(), pendingInput.size());
+        pendingInput =
+                pendingInput.view(output.acceptedBytes(), pendingInput.size()).compact();
         guestCapacity = output.inputCapacity();
         shutdownDelivered |= shutdownAfterBytes == output.acceptedBytes();
         shutdownAfterBytes = -1;

@@ -38,6 +38,9 @@ public final class ForwarderCore {
     /** A step waits for more input for at most this long, and for at most a third of the previous step's duration. */
     static final long GATHER_MILLIS_MAX = 5;
 
+    /** Above this total of unaccepted input, only connections without any are read. None can block the others. */
+    static final int INPUT_BYTES_MAX = 16 << 20;
+
     private final String guest;
     private final int port;
     private final Effects effects;
@@ -50,6 +53,9 @@ public final class ForwarderCore {
 
     /** The connections that received output from the last step and have been silent since. */
     private final NavigableSet<Integer> awaitingInput = new TreeSet<>();
+
+    /** The unaccepted input of all connections. */
+    private long inputBytes;
 
     private long arrivalCount;
     private long session;
@@ -103,6 +109,7 @@ public final class ForwarderCore {
         Connection known = activate(connection);
         if (known != null) {
             known.append(data);
+            inputBytes += data.size();
         }
     }
 
@@ -135,7 +142,7 @@ public final class ForwarderCore {
     /** Returns whether the driver should read from this client. */
     public boolean wantsInput(int connection) {
         Connection known = connections.get(connection);
-        return known != null && known.wantsInput();
+        return known != null && known.wantsInput() && (inputBytes < INPUT_BYTES_MAX || known.pendingBytes() == 0);
     }
 
     /** Reports whether a client has so much unwritten output that further output should stay in the guest. */
@@ -246,6 +253,7 @@ public final class ForwarderCore {
             return;
         }
         connection.acknowledge(output);
+        inputBytes -= output.acceptedBytes();
         if (!output.data().isEmpty() && !connection.isDisconnected()) {
             effects.write(number, output.data());
             if (!connection.hasInput()) {
@@ -288,6 +296,7 @@ public final class ForwarderCore {
                 nowMillis);
         connections.keySet().forEach(effects::abort);
         connections.clear();
+        inputBytes = 0;
         activeConnections.clear();
         blockedConnections.clear();
         awaitingInput.clear();
@@ -300,7 +309,8 @@ public final class ForwarderCore {
     }
 
     private void removeConnection(int connection) {
-        connections.remove(connection);
+        Connection removed = connections.remove(connection);
+        inputBytes -= removed == null ? 0 : removed.pendingBytes();
         activeConnections.remove(connection);
         blockedConnections.remove(connection);
         awaitingInput.remove(connection);

@@ -11,10 +11,12 @@ import io.pbft.guest.wire.StepResult;
 import io.pbft.protocol.Limits;
 import java.util.List;
 import java.util.TreeSet;
+import java.util.stream.IntStream;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
+import org.junit.jupiter.params.provider.ValueSource;
 
 class ForwarderCoreTest {
     private static final int PORT = 80;
@@ -190,6 +192,38 @@ class ForwarderCoreTest {
                     .toArray(SocketOutput[]::new));
         }
         assertThat(served).containsExactly(2, 3, 4, 5, 6, 7);
+    }
+
+    @ParameterizedTest
+    @ValueSource(strings = {"accepted", "closed", "reset"})
+    void inputOfAllConnectionsSharesOneLimit(String release) {
+        Bytes read = Bytes.wrap(new byte[8 << 10]);
+        int clients = 200;
+        long buffered = 0;
+        for (int connection = 2; connection < 2 + clients; connection++) {
+            core.onConnected(connection);
+            assertThat(core.wantsInput(connection))
+                    .as("no client is locked out")
+                    .isTrue();
+            for (; core.wantsInput(connection); buffered += read.size()) {
+                core.onReceived(connection, read);
+            }
+        }
+        assertThat(buffered).isLessThan(ForwarderCore.INPUT_BYTES_MAX + (long) clients * read.size());
+
+        next();
+        if (release.equals("reset")) {
+            core.onStepRejected("The guest was removed", now);
+        } else {
+            complete(IntStream.range(2, 10)
+                    .mapToObj(connection -> release.equals("accepted")
+                            ? accepted(connection, Connection.BUFFER_BYTES, 0)
+                            : new SocketOutput(connection, 0, 0, Bytes.EMPTY, SocketOutput.End.CLOSE))
+                    .toArray(SocketOutput[]::new));
+        }
+        core.onConnected(0);
+        core.onReceived(0, read);
+        assertThat(core.wantsInput(0)).isTrue();
     }
 
     @Test
