@@ -201,7 +201,7 @@ final class ClientHandler {
                 unsentSyncs.add(request);
                 syncingConnections.add(connection.number);
             } else if (WriteRequests.isWrite(request.opcode) && writes.isFull()) {
-                // An error reply would let the client's later writes overtake this one.
+                // An error reply would let the client's later writes overtake this write.
                 effects.log("Closed the connection from " + connection.address + " because too many writes are"
                         + " waiting for the cluster. Write more slowly, or give the front end a larger heap.");
                 close(connection);

@@ -38,7 +38,7 @@ public final class ForwarderCore {
     /** A step waits for more input for at most this long, and for at most a third of the previous step's duration. */
     static final long GATHER_MILLIS_MAX = 5;
 
-    /** Above this total of unaccepted input, only connections without any are read. None can block the others. */
+    /** Above this total of unaccepted input, the forwarder reads only connections that have none. */
     static final int INPUT_BYTES_MAX = 16 << 20;
 
     private final String guest;
