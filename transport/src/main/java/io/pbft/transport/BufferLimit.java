@@ -1,0 +1,130 @@
+package io.pbft.transport;
+
+import io.netty.channel.Channel;
+import io.netty.channel.ChannelFuture;
+import io.netty.channel.ChannelHandlerContext;
+import java.util.Collections;
+import java.util.Comparator;
+import java.util.HashSet;
+import java.util.Set;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Limits the unsent responses and unprocessed requests of all connections of a listener together. Flow control bounds
+ * only one connection or stream, and clients can open thousands of them.
+ *
+ * <p>If the limit is exceeded, the connection that buffers the most is closed. Pausing all connections instead would let
+ * one stalled client block all other clients, and an error cannot replace the response to an executed write.
+ * Thread-safe.
+ */
+@SuppressWarnings("exports") // Only listeners use this class, and they require Netty themselves.
+public final class BufferLimit {
+    private static final Logger LOG = LoggerFactory.getLogger(BufferLimit.class);
+
+    /** The memory that a connection typically needs without reporting it, such as the state of its protocol. */
+    private static final int CONNECTION_BYTES = 16 << 10;
+
+    private final long bytesMax;
+    private final Set<Account> accounts = new HashSet<>();
+    private long totalBytes;
+
+    public BufferLimit(long bytesMax) {
+        this.bytesMax = bytesMax;
+    }
+
+    /** Returns the account of a new connection. Its bytes are released when the connection closes. */
+    public Account openAccount(Channel channel) {
+        return openAccount(channel, () -> closeImmediately(channel));
+    }
+
+    /** @param close closes the connection on its event loop if it buffers too much */
+    public synchronized Account openAccount(Channel channel, Runnable close) {
+        Account account = new Account(channel, close);
+        accounts.add(account);
+        channel.closeFuture().addListener(closed -> remove(account));
+        return account;
+    }
+
+    /** Bypasses the HTTP/2 and TLS handlers, which would first try to send a last message. */
+    private static void closeImmediately(Channel channel) {
+        ChannelHandlerContext first = channel.pipeline().firstContext();
+        if (first != null) {
+            first.close();
+        }
+    }
+
+    public synchronized long totalBytes() {
+        return totalBytes;
+    }
+
+    /** Returns whether this many further bytes would close no connection. */
+    public synchronized boolean fits(long bytes) {
+        return totalBytes + bytes <= bytesMax;
+    }
+
+    /** Returns whether a further connection would raise the unreported memory above the size of this limit. */
+    public synchronized boolean hasTooManyConnections() {
+        return accounts.size() >= bytesMax / CONNECTION_BYTES;
+    }
+
+    private synchronized boolean isOpen(Account account) {
+        return accounts.contains(account);
+    }
+
+    private synchronized void remove(Account account) {
+        if (accounts.remove(account)) {
+            totalBytes -= account.bytes;
+        }
+    }
+
+    private synchronized void add(Account account, long bytes) {
+        if (!accounts.contains(account)) {
+            return;
+        }
+        account.bytes += bytes;
+        totalBytes += bytes;
+        if (totalBytes > bytesMax) {
+            // The largest account has at least the bytes that were just added, so closing it is enough.
+            Account largest = Collections.max(accounts, Comparator.comparingLong(other -> other.bytes));
+            remove(largest);
+            LOG.warn(
+                    "Closing the connection from {} because it occupies {} bytes, and all connections together may"
+                            + " occupy only {}. The client reads too slowly or has too many large calls in progress.",
+                    largest.channel.remoteAddress(),
+                    largest.bytes,
+                    bytesMax);
+            largest.channel.eventLoop().execute(largest.close);
+        }
+    }
+
+    /** The buffered bytes of one connection. */
+    public final class Account {
+        public final Channel channel;
+        private final Runnable close;
+        private long bytes;
+
+        private Account(Channel channel, Runnable close) {
+            this.channel = channel;
+            this.close = close;
+        }
+
+        /** Returns false if the connection is closed or about to be closed, so that it must buffer nothing further. */
+        public boolean isOpen() {
+            return BufferLimit.this.isOpen(this);
+        }
+
+        /** Counts further bytes, or releases bytes if the number is negative. */
+        public void add(long change) {
+            if (change != 0) {
+                BufferLimit.this.add(this, change);
+            }
+        }
+
+        /** Counts the bytes of a write until it succeeds or fails. */
+        public ChannelFuture addUntilDone(int size, ChannelFuture write) {
+            add(size);
+            return write.addListener(done -> add(-size));
+        }
+    }
+}
