@@ -266,6 +266,10 @@ public final class LmdbStateStore implements StateStore {
         return corruptRecords.refetchCounts();
     }
 
+    int queuedJobCount() {
+        return writer.queuedJobCount();
+    }
+
     long recordReadCount() {
         return currentReader.recordReadCount();
     }
@@ -295,7 +299,7 @@ public final class LmdbStateStore implements StateStore {
             scrubLock.unlock();
         }
         if (!found.isEmpty()) {
-            writer.submit(() -> corruptRecords.reportCorrupt(found));
+            writer.submitUnlessBusy(() -> corruptRecords.reportCorrupt(found));
         }
         return scrubber.isPassComplete();
     }
@@ -447,7 +451,7 @@ public final class LmdbStateStore implements StateStore {
                         .map(content -> new StateNodes.Node(path, content));
             } catch (CorruptRecord corrupt) {
                 if (isCorruptInCurrent(view, corrupt)) {
-                    writer.submit(() -> corruptRecords.reportCorrupt(List.of(CorruptRecordId.of(corrupt))));
+                    writer.submitUnlessBusy(() -> corruptRecords.reportCorrupt(List.of(CorruptRecordId.of(corrupt))));
                 } else {
                     // It is not refetched, because the checkpoint will expire.
                     LOG.warn("Cannot serve part of checkpoint {} to peers: {}", seq, corrupt.getMessage());

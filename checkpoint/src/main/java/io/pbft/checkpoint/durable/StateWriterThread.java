@@ -13,8 +13,20 @@ import org.slf4j.LoggerFactory;
 /**
  * Runs the write jobs of a {@link LmdbStateStore} in order on one thread. The first failure ends the thread and is
  * reported to the store's owner. Thread-safe.
+ *
+ * <p>The queue has no capacity, because the core must not wait for the disk. Each kind of job has its own bound:
+ *
+ * <ul>
+ *   <li>Execution stops at the end of the window, which limits checkpoints and ledger entries. The window advances
+ *       only to a checkpoint that is durable here, starts a new view or is being fetched.
+ *   <li>A state transfer pauses at {@link StagingArea#QUEUED_BYTES_MAX}.
+ *   <li>{@link CorruptRecordRefetcher} limits the corrupt records, and each is refetched once.
+ *   <li>Reports of corruption use {@link #submitUnlessBusy}.
+ * </ul>
  */
 final class StateWriterThread {
+    static final int BUSY_JOB_COUNT = 1_024;
+
     private static final Logger LOG = LoggerFactory.getLogger(LmdbStateStore.class);
 
     private final Executor callbackExecutor;
@@ -37,6 +49,17 @@ final class StateWriterThread {
 
     void submit(Runnable job) {
         jobs.add(job);
+    }
+
+    /** Drops the job if many jobs are waiting. Use it for a job whose cause recurs until the job has run. */
+    void submitUnlessBusy(Runnable job) {
+        if (queuedJobCount() < BUSY_JOB_COUNT) {
+            submit(job);
+        }
+    }
+
+    int queuedJobCount() {
+        return jobs.size();
     }
 
     /** Throws the failure that ended the thread, if there was one. */

@@ -28,6 +28,7 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.Random;
 import java.util.Set;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.LinkedBlockingQueue;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
@@ -402,6 +403,27 @@ public class LmdbStateStoreTest extends StateStoreContract {
             settle();
             flip(folder.resolve("one/state/data.mdb"), value);
             assertThat(store.node(10, Bytes.EMPTY)).isEmpty();
+        }
+    }
+
+    @Test
+    void requestsForACorruptNodeDoNotAccumulateBehindAStalledWrite() throws IOException {
+        String value = "a short value in a leaf";
+        try (LmdbStateStore store = open()) {
+            store.state().put(utf8("k"), utf8(value));
+            store.takeCheckpoint(10, Map.of(), root -> {});
+            settle();
+            flip(folder.resolve("one/state/data.mdb"), value);
+            CompletableFuture<Boolean> disk = new CompletableFuture<>();
+            store.writeBeforeNextCheckpoint(disk::join);
+            try {
+                for (int i = 0; i < 2 * StateWriterThread.BUSY_JOB_COUNT; i++) {
+                    assertThat(store.node(10, Bytes.EMPTY)).isEmpty();
+                }
+                assertThat(store.queuedJobCount()).isBetween(1, StateWriterThread.BUSY_JOB_COUNT);
+            } finally {
+                disk.complete(true);
+            }
         }
     }
 
