@@ -526,7 +526,7 @@ public final class Transport implements AutoCloseable {
             Predicate<NodeId> expected,
             boolean dialled,
             Runnable authenticated) {
-        SslHandler ssl = new TlsHandler(engines.get(), threads.handshakeExecutor());
+        SslHandler ssl = new TlsHandler(engines.get(), ConnectionTasks.executor(threads.handshakeExecutor(), channel));
         ssl.setHandshakeTimeoutMillis(config.timing().handshakeMillisMax());
         ssl.setCloseNotifyFlushTimeoutMillis(CLOSE_NOTIFY_MILLIS_MAX);
         channel.pipeline()

@@ -5,7 +5,6 @@ import io.netty.util.concurrent.DefaultThreadFactory;
 import io.pbft.transport.dial.ConnectedAddresses;
 import io.pbft.transport.dial.DialLimiter;
 import io.pbft.transport.dial.NameResolver;
-import java.util.concurrent.ExecutorService;
 import java.util.concurrent.LinkedBlockingQueue;
 import java.util.concurrent.ThreadPoolExecutor;
 import java.util.concurrent.TimeUnit;
@@ -25,7 +24,10 @@ public final class TransportThreads implements AutoCloseable {
 
     private final EventLoopGroup eventLoops;
     private final NameResolver resolver;
-    private final ExecutorService handshakeExecutor;
+
+    /** Its queue has at most one task per open connection; see {@link ConnectionTasks} and {@link HandshakeLimiter}. */
+    private final ThreadPoolExecutor handshakeExecutor;
+
     private final DialLimiter dialLimiter = new DialLimiter();
     private final ConnectedAddresses connectedAddresses = new ConnectedAddresses();
     private final ClientReplyGroups replyGroups = new ClientReplyGroups();
@@ -46,7 +48,7 @@ public final class TransportThreads implements AutoCloseable {
         this.handshakeExecutor = onDemandExecutor(name + "-tls");
     }
 
-    private static ExecutorService onDemandExecutor(String name) {
+    private static ThreadPoolExecutor onDemandExecutor(String name) {
         ThreadPoolExecutor executor = new ThreadPoolExecutor(
                 1,
                 1,
@@ -78,7 +80,7 @@ public final class TransportThreads implements AutoCloseable {
         return resolver;
     }
 
-    ExecutorService handshakeExecutor() {
+    ThreadPoolExecutor handshakeExecutor() {
         return handshakeExecutor;
     }
 

@@ -19,14 +19,17 @@ import io.netty.handler.codec.http.HttpVersion;
 import io.netty.handler.codec.http.LastHttpContent;
 import io.pbft.crypto.Bytes;
 import io.pbft.protocol.Place;
+import io.pbft.transport.ConnectionTasks;
 import java.io.ByteArrayOutputStream;
 import java.nio.charset.StandardCharsets;
 import java.time.Instant;
 import java.util.Date;
 import java.util.Objects;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.Executor;
 import java.util.concurrent.RejectedExecutionException;
 import java.util.concurrent.ScheduledExecutorService;
+import java.util.concurrent.ThreadPoolExecutor;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
@@ -83,6 +86,10 @@ final class Exchange {
 
     ScheduledExecutorService eventLoop() {
         return channel.eventLoop();
+    }
+
+    Executor whileConnected(ThreadPoolExecutor pool) {
+        return ConnectionTasks.executor(pool, channel);
     }
 
     boolean isReceived() {

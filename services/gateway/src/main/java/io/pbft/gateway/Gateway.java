@@ -19,6 +19,7 @@ import io.netty.handler.ssl.SslHandler;
 import io.pbft.client.ClientConfig;
 import io.pbft.protocol.Predecessor;
 import io.pbft.support.cluster.KnownEras;
+import io.pbft.transport.ConnectionTasks;
 import java.io.IOException;
 import java.lang.management.ManagementFactory;
 import java.net.InetSocketAddress;
@@ -28,7 +29,9 @@ import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
+import java.util.concurrent.LinkedBlockingQueue;
 import java.util.concurrent.ThreadFactory;
+import java.util.concurrent.ThreadPoolExecutor;
 import java.util.concurrent.TimeUnit;
 import javax.net.ssl.SSLContext;
 
@@ -66,8 +69,9 @@ public final class Gateway implements AutoCloseable {
     private final ExecutorService callbacks =
             Executors.newFixedThreadPool(Routes.STREAMS_MAX + 2, threads("gateway-callbacks"));
 
-    /** These threads compute TLS handshakes and serve the monitoring routes. */
-    private final ExecutorService workers = Executors.newFixedThreadPool(WORKERS, threads("gateway-worker"));
+    /** These threads compute TLS handshakes and serve the monitoring routes. {@link ConnectionTasks} bounds the queue. */
+    private final ThreadPoolExecutor workers = new ThreadPoolExecutor(
+            WORKERS, WORKERS, 0, TimeUnit.SECONDS, new LinkedBlockingQueue<>(), threads("gateway-worker"));
 
     /** With a single thread, a stream's slot is free before its reader's next request is routed. */
     private final EventLoopGroup loop;
@@ -139,7 +143,7 @@ public final class Gateway implements AutoCloseable {
         connections.add(channel);
         access.tls().map(SSLContext::createSSLEngine).ifPresent(engine -> {
             engine.setUseClientMode(false);
-            channel.pipeline().addLast(new SslHandler(engine, workers));
+            channel.pipeline().addLast(new SslHandler(engine, ConnectionTasks.executor(workers, channel)));
         });
         HttpDecoderConfig limits = new HttpDecoderConfig()
                 .setMaxInitialLineLength(HEADER_BYTES_MAX)

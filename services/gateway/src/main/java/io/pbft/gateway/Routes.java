@@ -19,8 +19,8 @@ import java.util.Set;
 import java.util.TreeSet;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
-import java.util.concurrent.Executor;
 import java.util.concurrent.Future;
+import java.util.concurrent.ThreadPoolExecutor;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
 import java.util.function.Supplier;
@@ -53,7 +53,7 @@ public final class Routes {
     private final KeyedOperations operations;
     private final EraProofs eras;
     private final Monitoring monitoring;
-    private final Executor workers;
+    private final ThreadPoolExecutor workers;
     private final Duration timeout;
     private final Set<Exchange> active = ConcurrentHashMap.newKeySet();
     private final Set<Exchange> streams = ConcurrentHashMap.newKeySet();
@@ -63,7 +63,7 @@ public final class Routes {
             KeyedOperations operations,
             EraProofs eras,
             Monitoring monitoring,
-            Executor workers,
+            ThreadPoolExecutor workers,
             Duration timeout) {
         this.access = access;
         this.operations = operations;
@@ -123,7 +123,7 @@ public final class Routes {
         }
         if (healthCheck || rawPath.equals(Monitoring.METRICS)) {
             requireMethod(exchange, "GET", "HEAD");
-            workers.execute(() -> run(exchange, () -> monitoring.serve(exchange, rawPath)));
+            exchange.whileConnected(workers).execute(() -> run(exchange, () -> monitoring.serve(exchange, rawPath)));
             return;
         }
         Matcher path = PATH.matcher(rawPath);
