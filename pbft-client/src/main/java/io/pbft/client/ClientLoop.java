@@ -56,9 +56,10 @@ import org.slf4j.LoggerFactory;
  * single thread of {@link Network#executor}, which other clients may share. Other threads communicate with the loop
  * through its inbox.
  *
- * <p>The inbox is bounded. {@link OutstandingLimit} limits calls, and each call has at most one cancellation. A {@link
- * FrameBacklog} per replica limits frames by pausing the connection, so a flooding replica can delay the frames of its
- * peers by at most one backlog.
+ * <p>The inbox has no capacity, because the loop itself adds to it. {@link OutstandingLimit} limits calls, and each call
+ * has at most one cancellation. A {@link FrameBacklog} per replica limits frames by pausing the connection, so a flooding
+ * replica can delay the frames of its peers by at most one backlog. Only the application limits its requests for reports,
+ * subscriptions and syncs.
  *
  * <p>The loop works in passes. Adding an event schedules a pass unless one is already scheduled. Events that arrive
  * together are therefore handled together, and clients on the same thread alternate. An idle client has no ticks,

@@ -44,6 +44,7 @@ public final class Following implements AutoCloseable {
     private final CallbackDispatcher callbacks;
     private final SubscriptionControl loop;
 
+    /** The core requests no events while the subscriber has too many unacknowledged bytes, which bounds this queue. */
     @GuardedBy("queue")
     private final ArrayDeque<QueuedCallback> queue = new ArrayDeque<>();
 

@@ -24,6 +24,9 @@ import org.slf4j.LoggerFactory;
  * <p>Short callbacks are fastest on few threads, but a blocking callback must not delay the other ones. A monitor thread
  * therefore doubles the pool while tasks wait too long, unless enough workers are computing, and shrinks it afterwards. All
  * threads end when they are idle, so that they do not retain the class loader of an application that has closed its clients.
+ *
+ * <p>The queue has one task per completed call or active subscription, so only the application bounds it. Counting these
+ * tasks against {@link OutstandingLimit} would deadlock a callback that submits the next call.
  */
 public final class CallbackPool implements Executor {
     /** One CPU is left to the clients' own threads. */

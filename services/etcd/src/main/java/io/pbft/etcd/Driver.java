@@ -67,7 +67,10 @@ final class Driver {
     private final PbftClient client;
     private final ScheduledExecutorService loop;
     private final FrontEnd core;
+
+    /** Has no capacity. The executor never waits for the cluster, and the core rejects calls once its own queues are full. */
     private final Queue<Runnable> inputs = new ConcurrentLinkedQueue<>();
+
     private final AtomicBoolean roundScheduled = new AtomicBoolean();
     private final CompletableFuture<Void> ready = new CompletableFuture<>();
     private final CompletableFuture<Throwable> crashCause = new CompletableFuture<>();

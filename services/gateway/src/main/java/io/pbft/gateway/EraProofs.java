@@ -36,7 +36,10 @@ final class EraProofs implements AutoCloseable {
     private final Path configFile;
     private final Path download;
 
-    /** Downloads run one at a time, because a replica limits the connections of a client. */
+    /**
+     * Downloads run one at a time, because a replica limits the connections of a client. The cache merges equal downloads,
+     * so at most {@link #ERAS_MAX} wait for the receipts of one era.
+     */
     private final ExecutorService downloads = Executors.newSingleThreadExecutor(Gateway.threads("gateway-eras"));
 
     private final Map<List<Long>, CompletableFuture<byte[]>> cache = new HashMap<>();

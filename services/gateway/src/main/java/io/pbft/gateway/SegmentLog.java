@@ -56,7 +56,10 @@ public final class SegmentLog implements AutoCloseable {
     private final Path directory;
     private final long retentionMillis;
     private final LongSupplier clock;
+
+    /** Its queue has one task per waiting caller of {@link #sync}. */
     private final ExecutorService syncThread = Executors.newSingleThreadExecutor(Gateway.threads("gateway-sync"));
+
     private final CompletableFuture<Void> failure = new CompletableFuture<>();
 
     /** The time of each segment's newest record, by the segment's position. */

@@ -16,7 +16,11 @@ import java.util.function.Consumer;
 /**
  * Processes the frames of many senders on a fixed number of threads. A sender's frames are processed one at a time and in
  * order, on whichever thread is free. Senders take turns of one frame each, and a task passed to {@link #execute} also
- * waits for its turn. Thread-safe. The caller bounds the queues.
+ * waits for its turn. Thread-safe.
+ *
+ * <p>The queues have no capacity, because an event loop must not block. {@link Admission} bounds the frames of each sender
+ * before they arrive here. A sender has at most one waiting turn, and each verification has at most one waiting task per
+ * helper thread.
  */
 final class VerifierThreads<F> implements Executor {
     private static final long CLOSE_MILLIS_MAX = 1_000;

@@ -30,7 +30,10 @@ final class EraLedger implements AutoCloseable {
     private static final long CLOSE_SECONDS_MAX = 10;
 
     private final LedgerFiles files;
+
+    /** {@link VoterLedger} queues one head and one refetch at a time, and limits the reads of each reader. */
     private final ScheduledThreadPoolExecutor thread;
+
     private final VoterLedger ledger;
 
     /** @param send must not be called before {@link #start}, because the network is created later */
