@@ -20,4 +20,4 @@ jobs:
         with:
           distribution: temurin
           java-version: 17
-      - uses: advanced-security/maven-dependency-submission-action@v5
+      - uses: advanced-security/maven-dependency-submission-action@v6.0.1
