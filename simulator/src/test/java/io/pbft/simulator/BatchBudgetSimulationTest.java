@@ -1,5 +1,6 @@
 package io.pbft.simulator;
 
+import static io.pbft.simulator.SimAssertions.assertReached;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.pbft.simulator.check.CoverageProbes;
@@ -36,8 +37,8 @@ class BatchBudgetSimulationTest {
 
     private static void assertSeedsPass(long first, long last) {
         assertThat(LongStream.rangeClosed(first, last)
-                        .mapToObj(seed -> "seed " + seed + ": " + BatchBudgetScenario.firstViolation(seed))
-                        .filter(line -> !line.endsWith(": ")))
-                .isEmpty();
+                        .mapToObj(seed -> assertReached(BatchBudgetScenario.run(BatchBudgetScenario.options(seed)))
+                                .probeHits()))
+                .anyMatch(probes -> probes.containsKey(CoverageProbes.CALL_DEFERRED));
     }
 }

@@ -1,5 +1,7 @@
 package io.pbft.simulator;
 
+import static io.pbft.simulator.SimAssertions.assertExercised;
+import static io.pbft.simulator.SimAssertions.assertReached;
 import static io.pbft.simulator.SimulatedDoctor.options;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
@@ -36,8 +38,7 @@ class DiagnosisSimulationTest {
 
     private static SimulatedDoctor run(SimOptions options, Reporting reporting, Set<Integer> liars) {
         SimulatedDoctor doctor = new SimulatedDoctor(options, reporting, liars, round -> {});
-        SimResult result = Simulation.runWithOperator(options, doctor);
-        assertThat(result.verdict()).as("%s", result.violations()).isEqualTo(SimResult.Verdict.OK);
+        assertExercised(Simulation.runWithOperator(options, doctor));
         doctor.idle(2_000L * options.parameters().fairnessTimeoutMillis());
         return doctor;
     }
@@ -96,8 +97,8 @@ class DiagnosisSimulationTest {
                 "--stop 2@300 --restart 2@4000",
                 "--crash 2@300 --restart 2@4000",
                 "--crash 0@300 --restart 0@4000",
-                "--lose-disk 2@300 --restart 2@4000",
-                "--lose-journal 3@3000 --restart 3@4000",
+                "--crash 2@300 --lose-disk 2@4000",
+                "--crash 3@3000 --lose-journal 3@4000",
                 "--pause 1@300..4000"
             })
     void recoveredReplicaOfAnIdleClusterRaisesNoFinding(String faults) {
@@ -130,7 +131,10 @@ class DiagnosisSimulationTest {
     void forwardedRequestWithAReplacedKeyBlamesNoReplica() {
         SimOptions options = SwarmGenerator.generate(188, SimOptions.defaults());
 
-        SimulatedDoctor doctor = run(options, Reporting.ACCUSING, options.faultyReplicas());
+        SimulatedDoctor doctor =
+                new SimulatedDoctor(options, Reporting.ACCUSING, options.faultyReplicas(), round -> {});
+        assertReached(Simulation.runWithOperator(options, doctor));
+        doctor.idle(2_000L * options.parameters().fairnessTimeoutMillis());
 
         assertThat(doctor.replicas
                         .get(1)

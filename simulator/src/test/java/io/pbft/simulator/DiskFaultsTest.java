@@ -1,5 +1,6 @@
 package io.pbft.simulator;
 
+import static io.pbft.simulator.SimAssertions.assertExercised;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import java.util.List;
@@ -14,9 +15,7 @@ class DiskFaultsTest {
     }
 
     private static void ok(SimResult result) {
-        assertThat(result.verdict())
-                .as("%s: %s", result.reproduceCommand(), result.violations())
-                .isEqualTo(SimResult.Verdict.OK);
+        assertExercised(result);
         assertThat(result.replyCount()).isEqualTo(result.options().operationCount());
     }
 

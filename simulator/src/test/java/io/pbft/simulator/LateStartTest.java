@@ -1,5 +1,6 @@
 package io.pbft.simulator;
 
+import static io.pbft.simulator.SimAssertions.assertExercised;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import java.util.List;
@@ -15,9 +16,7 @@ class LateStartTest {
                 SimOptions.parse(
                         List.of(("--seed " + seed + " --ops 24 --crash 0@0 --restart 0@" + startMillis).split(" "))),
                 false);
-        assertThat(result.verdict())
-                .as("%s: %s", result.reproduceCommand(), result.violations())
-                .isEqualTo(SimResult.Verdict.OK);
+        assertExercised(result);
         assertThat(result.replyCount()).isEqualTo(24);
         return result;
     }

@@ -20,6 +20,7 @@ import io.pbft.replica.core.Effect;
 import io.pbft.replica.driver.ReplayDriver;
 import io.pbft.simulator.CharterCluster.Submission;
 import io.pbft.simulator.CharterCluster.Violation;
+import io.pbft.simulator.summary.RequestedFaults;
 import io.pbft.simulator.world.SplitMix64;
 import java.time.Duration;
 import java.util.ArrayDeque;
@@ -84,6 +85,9 @@ public final class LedgerBudgetScenario {
         cluster.await(deferred);
         require(cluster.replyTo(deferred).orElseThrow().outcome() == Outcome.EXECUTED, "a deferred request fails");
         checkReplay();
+        RequestedFaults.of(cluster.world).stream()
+                .filter(fault -> fault.option().startsWith("--byzantine"))
+                .forEach(fault -> require(fault.acted(), fault.describe()));
     }
 
     private void checkGrowth(long startSeq, long millis) {

@@ -1,7 +1,11 @@
 package io.pbft.simulator;
 
+import static io.pbft.simulator.SimAssertions.STATE_TRANSFER;
+import static io.pbft.simulator.SimAssertions.assertExercised;
+import static io.pbft.simulator.SimAssertions.assertReached;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import java.util.ArrayList;
 import java.util.List;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
@@ -9,10 +13,7 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
 class LedgerSimulationTest {
-    private static void assertPasses(SimOptions options) {
-        SimResult result = Simulation.run(options, false);
-        assertThat(result.verdict()).as(options + ": " + result.violations()).isEqualTo(SimResult.Verdict.OK);
-    }
+    private static final String LEDGER_ENTRY = "a replica appends an entry to its ledger";
 
     @ParameterizedTest
     @ValueSource(
@@ -23,17 +24,20 @@ class LedgerSimulationTest {
             })
     void everyReplicaEndsWithTheWholeLedger(String faults) {
         String line = "--seed 1 --think 20ms --parameters ledger=1,window=8,checkpointInterval=4 " + faults;
-        assertPasses(SimOptions.parse(List.of(line.split(" "))));
+        assertExercised(
+                Simulation.run(SimOptions.parse(List.of(line.split(" "))), false), LEDGER_ENTRY, STATE_TRANSFER);
     }
 
     @Test
     @Tag("slow")
     void generatedFaultsLeaveNoGap() {
         SimOptions base = SimOptions.parse(List.of("--parameters", "ledger=1"));
+        List<SimResult> results = new ArrayList<>();
         for (long seed = 1; seed <= 8; seed++) {
             SimOptions options = SwarmGenerator.generate(seed, base);
-            assertThat(options.parameters().hasLedger()).isTrue();
-            assertPasses(options);
+            results.add(assertReached(Simulation.run(options, false), LEDGER_ENTRY));
         }
+        // A state transfer leaves a gap that the replica has to close.
+        assertThat(results).anyMatch(result -> result.probeHits().containsKey(STATE_TRANSFER));
     }
 }

@@ -70,8 +70,13 @@ public final class OutcomeScenario {
 
     /** Returns the first violation as {@code CHECK: TEXT}, or an empty string if the run passed. */
     public static String firstViolation(long seed) {
+        return firstViolation(seed, () -> {});
+    }
+
+    /** @param onRepaired runs whenever the cluster has stopped and continues after a repair */
+    static String firstViolation(long seed, Runnable onRepaired) {
         try {
-            new OutcomeScenario(seed).run();
+            new OutcomeScenario(seed).run(onRepaired);
             return "";
         } catch (Violation violation) {
             return violation.getMessage();
@@ -94,7 +99,7 @@ public final class OutcomeScenario {
                                 || cluster.isBound(vote.replica())));
     }
 
-    private void run() {
+    private void run(Runnable onRepaired) {
         if (fault != Fault.NONE) {
             deviatingReplicas.add("r0");
         }
@@ -117,7 +122,7 @@ public final class OutcomeScenario {
             }
             deviationRate = 0;
             checkRestore();
-            recover();
+            recover(onRepaired);
             activate(false);
         }
         for (int id : CORRECT) {
@@ -204,10 +209,11 @@ public final class OutcomeScenario {
         }
     }
 
-    private void recover() {
+    private void recover(Runnable onRepaired) {
         IntStream.range(0, 4).filter(id -> !cluster.replicas.get(id).isAlive()).forEach(cluster::restart);
         boolean mayStop = deviatingReplicas.size() > 1;
-        for (int attempt = 0; !reachesCheckpoint(mayStop ? 2_000 << attempt : 120_000); attempt++) {
+        int attempt = 0;
+        for (; !reachesCheckpoint(mayStop ? 2_000 << attempt : 120_000); attempt++) {
             cluster.outcomeCheck.requireNoContradiction();
             if (!mayStop || attempt == REPAIR_ATTEMPTS_MAX) {
                 throw cluster.livenessViolation("a checkpoint after " + attempt + " repairs");
@@ -216,6 +222,9 @@ public final class OutcomeScenario {
             repairs.offerPlannedRepair(operator, !announces && (attempt > 0 || random.nextBoolean()));
         }
         cluster.outcomeCheck.requireNoContradiction();
+        if (attempt > 0) {
+            onRepaired.run();
+        }
     }
 
     /** Returns whether a new write gets a reply and becomes stable on every correct replica. */

@@ -26,6 +26,7 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.Random;
 import java.util.TreeMap;
+import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.Predicate;
 import java.util.stream.LongStream;
 import java.util.stream.Stream;
@@ -36,9 +37,12 @@ import org.junit.jupiter.params.provider.ValueSource;
 
 class OutcomeSimulationTest {
     private static void assertSeedsPass(LongStream seeds) {
-        assertThat(seeds.mapToObj(seed -> "seed " + seed + ": " + OutcomeScenario.firstViolation(seed))
+        AtomicInteger repairs = new AtomicInteger();
+        assertThat(seeds.mapToObj(seed ->
+                                "seed " + seed + ": " + OutcomeScenario.firstViolation(seed, repairs::incrementAndGet))
                         .filter(result -> !result.endsWith(": ")))
                 .isEmpty();
+        assertThat(repairs).hasPositiveValue();
     }
 
     @Test

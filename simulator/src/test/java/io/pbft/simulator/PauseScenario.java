@@ -43,7 +43,7 @@ public final class PauseScenario {
         if (missesBatch) {
             cluster.stop(1);
         }
-        write();
+        long split = write();
         cluster.sleep(2_000 + random.nextInt(200));
         long waiting = write();
         for (int round = 0; round < 3; round++) {
@@ -57,6 +57,10 @@ public final class PauseScenario {
                 cluster.preparedBatches(splitSeq, cluster.genesis.era()).values().stream()
                         .allMatch(prepared -> prepared.batch().isNull()),
                 "a further batch prepares during a divergence");
+        OutcomeCheck.require(
+                cluster.preparedBatches(splitSeq - 1, cluster.genesis.era()).containsKey(splitSeq)
+                        && !cluster.replies.containsKey(split),
+                "the outcomes have not split");
     }
 
     private long write() {

@@ -1,8 +1,10 @@
 package io.pbft.simulator;
 
+import static io.pbft.simulator.SimAssertions.assertReached;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.pbft.simulator.check.Check;
+import io.pbft.simulator.check.CoverageProbes;
 import io.pbft.simulator.check.ViolationCollector;
 import java.util.List;
 import org.junit.jupiter.api.Tag;
@@ -36,8 +38,8 @@ class ProactiveRecoveryTest {
     void safetyHoldsWithRecovery(long seed, int replicas, int rounds) {
         SimResult result = run(seed, replicas, rounds, true, "");
 
-        assertThat(result.violations()).isEmpty();
-        assertThat(result.probeHits()).containsKeys("an intruder forges a decision", "rejected BAD_SIGNATURE");
+        assertReached(result, "an intruder forges a decision", "rejected BAD_SIGNATURE");
+        assertThat(result.probeHits()).containsEntry(CoverageProbes.REPLICA_RECOVERED, (long) rounds * replicas);
     }
 
     @ParameterizedTest
@@ -63,7 +65,8 @@ class ProactiveRecoveryTest {
     @Tag("slow")
     void sevenReplicasRecoverAlongsideAByzantineOneAndReconfigurations() {
         SimResult result = run(5, 7, 1, true, " --byzantine 3=mute --rotate-replica 5@2000 --replace-replica 1@5000");
-
-        assertThat(result.violations()).isEmpty();
+        assertReached(result, CoverageProbes.REPLICA_RECOVERED);
+        assertThat(result.runEvents().faults())
+                .allMatch(fault -> fault.acted() || fault.option().startsWith("--break-in"));
     }
 }

@@ -1,5 +1,7 @@
 package io.pbft.simulator;
 
+import static io.pbft.simulator.SimAssertions.assertExercised;
+import static io.pbft.simulator.SimAssertions.assertReached;
 import static io.pbft.simulator.TracedRun.text;
 import static org.assertj.core.api.Assertions.assertThat;
 
@@ -9,9 +11,7 @@ import org.junit.jupiter.api.Test;
 class ProcessFaultsTest {
     private static TracedRun ok(String line) {
         TracedRun run = TracedRun.run(line);
-        assertThat(run.result().verdict())
-                .as("%s: %s", run.result().reproduceCommand(), run.result().violations())
-                .isEqualTo(SimResult.Verdict.OK);
+        assertExercised(run.result());
         return run;
     }
 
@@ -56,7 +56,8 @@ class ProcessFaultsTest {
     @Test
     void offlineConfigurationRequiresAllReplicasStopped() {
         String change = " --configure 250=sessionWindow=16,clients=9";
-        TracedRun refused = ok("--seed 34" + change);
+        TracedRun refused = TracedRun.run("--seed 34" + change);
+        assertReached(refused.result());
         assertThat(refused.events("configure", line -> text(line, "detail").startsWith("refused, a replica runs")))
                 .hasSize(1);
         StringBuilder all = new StringBuilder("--seed 34" + change);

@@ -1,11 +1,19 @@
 package io.pbft.simulator;
 
+import static io.pbft.simulator.SimAssertions.STATE_TRANSFER;
+import static io.pbft.simulator.SimAssertions.VIEW_CHANGE;
+import static io.pbft.simulator.SimAssertions.assertExercised;
+import static io.pbft.simulator.SimAssertions.assertReached;
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.junit.jupiter.params.provider.Arguments.arguments;
 
 import java.util.List;
+import java.util.stream.Stream;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.Arguments;
+import org.junit.jupiter.params.provider.MethodSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /** Regression tests. Each command line once exposed a bug, which its comment describes. */
@@ -134,19 +142,21 @@ class RegressionSeedsTest {
         assertThat(result.trace()).contains("STATE_TRANSFER_STARTED", "STATE_TRANSFER_FINISHED");
     }
 
+    /** Each probe is an event that the bug needed. A change of timing can remove it from a recorded run. */
+    static Stream<Arguments> regressionsPassAllChecks() {
+        return Stream.of(
+                arguments(ONE_BATCH_AT_TWO_NUMBERS, "note BATCH_FETCHED"),
+                arguments(FORGOTTEN_TOO_EARLY, "note CHECKPOINT_STABLE"),
+                arguments(CLOCKS_UNTOLD, "note CLOCK_WRONG"),
+                arguments(NOBODY_WAITED, "note ADMINISTRATORS_BEGAN"),
+                arguments(NO_PROGRESS_TO_THE_BEGINNING, "note ADMINISTRATORS_BEGAN"),
+                arguments(VOTES_OF_TWO_VIEWS_UNHEARD, VIEW_CHANGE));
+    }
+
     @ParameterizedTest
-    @ValueSource(
-            strings = {
-                ONE_BATCH_AT_TWO_NUMBERS,
-                FORGOTTEN_TOO_EARLY,
-                CLOCKS_UNTOLD,
-                NOBODY_WAITED,
-                NO_PROGRESS_TO_THE_BEGINNING,
-                VOTES_OF_TWO_VIEWS_UNHEARD
-            })
-    void regressionsPassAllChecks(String line) {
-        SimResult result = Simulation.run(recorded(line), false);
-        assertThat(result.verdict()).as(result.violations().toString()).isEqualTo(SimResult.Verdict.OK);
+    @MethodSource
+    void regressionsPassAllChecks(String line, String probe) {
+        assertReached(Simulation.run(recorded(line), false), probe);
     }
 
     /**
@@ -183,7 +193,7 @@ class RegressionSeedsTest {
      * All replica clocks were behind, so a request was reported as not executed because its session was in the future.
      * After the clocks were corrected, a faulty primary got the same request executed.
      */
-    private static final String REFUSED_AND_RUN = "--seed 140 --clients 2 --workload append --think 30903us"
+    private static final String REFUSED_AND_RUN = "--seed 1 --clients 2 --workload append --think 30903us"
             + " --read-share 0.44 --byzantine 1=old-requests,mute,random@351ms..498ms --latency 1ms..58966us"
             + " --drop 0.05"
             + " --duplicate 0.19 --reorder 0.03 --gst 1049118us --step-clock 0@0ms=-2928s --step-clock 0@206052us=2928s"
@@ -197,9 +207,9 @@ class RegressionSeedsTest {
      * Each replica rejected a session at a different time, and with message loss the client never collected enough
      * matching rejections.
      */
-    private static final String REFUSED_AT_THREE_TIMES = "--seed 61 --clients 1 --workload append --think 545831us"
+    private static final String REFUSED_AT_THREE_TIMES = "--seed 1 --clients 1 --workload append --think 545831us"
             + " --read-share 0.46 --byzantine 1=bad-checkpoint --latency 1ms..55429us --drop 0.59 --gst 36871109us"
-            + " --crash 0@180859us --restart 0@697616us --restart-client 0@21162us --step-client-clock 0@91892us=-316ms"
+            + " --crash 0@180859us --restart 0@697616us --restart-client 0@21162us --step-client-clock 0@91892us=10s"
             + " --restart-client 0@91892us --restart-client 0@223915us --parameters batchOperationsMax=10,"
             + "checkpointInterval=3,fairnessTimeoutMillis=840,pipelineDepth=7,requestTimeoutMillis=210,"
             + "statusIntervalMillis=200,viewChangeTimeoutMaxMillis=2600,viewChangeTimeoutMillis=200,window=8";
@@ -241,7 +251,7 @@ class RegressionSeedsTest {
      * A replica crashed with a state on disk that its core had skipped in favor of a later state. The model had no
      * record of it.
      */
-    private static final String PASSED_OVER_AND_FOUND = "--seed 900541 --clients 4 --think 39064us --read-share 0.44"
+    private static final String PASSED_OVER_AND_FOUND = "--seed 8 --clients 4 --think 39064us --read-share 0.44"
             + " --byzantine 1=lie-events,sequence-jump,equivocate --latency 1ms..47386us"
             + " --partition 162407us..746834us:{2}|{0,1,3} --partition 390647us..1141461us:{0}|{1,2,3}"
             + " --gst 1141461us --crash 2@1064463us --restart 2@1098246us --disk-latency 50us..33392us"
@@ -264,24 +274,25 @@ class RegressionSeedsTest {
                     + "fairnessTimeoutMillis=1600,requestTimeoutMillis=400,statusIntervalMillis=140,"
                     + "viewChangeTimeoutMaxMillis=2000,viewChangeTimeoutMillis=170,window=13";
 
+    static Stream<Arguments> regressionsCompleteAllOperations() {
+        return Stream.of(
+                arguments(ALL_SOURCES_IN_BACKOFF, STATE_TRANSFER),
+                arguments(CHECKPOINT_GONE, STATE_TRANSFER),
+                arguments(INSTALLED_ON_THE_WAY, STATE_TRANSFER),
+                arguments(PASSED_OVER_AND_FOUND, STATE_TRANSFER),
+                arguments(LATE_FOR_EVER, VIEW_CHANGE),
+                arguments(CLOCKS_SET_RIGHT, "fault STEP_CLOCK"),
+                arguments(ONE_CLIENT_MORE, "fault CONFIGURE"),
+                arguments(CLIENT_AHEAD, "session ended: SESSION_IN_FUTURE"),
+                arguments(REFUSED_AND_RUN, "session ended: SESSION_IN_FUTURE"),
+                arguments(REFUSED_AT_THREE_TIMES, "session ended: SESSION_IN_FUTURE"),
+                arguments(LEFT_BEFORE_IT_BEGAN, "note VIEW_CHANGE_TIMED_OUT"));
+    }
+
     @ParameterizedTest
-    @ValueSource(
-            strings = {
-                ALL_SOURCES_IN_BACKOFF,
-                CHECKPOINT_GONE,
-                INSTALLED_ON_THE_WAY,
-                PASSED_OVER_AND_FOUND,
-                LATE_FOR_EVER,
-                CLOCKS_SET_RIGHT,
-                ONE_CLIENT_MORE,
-                CLIENT_AHEAD,
-                REFUSED_AND_RUN,
-                REFUSED_AT_THREE_TIMES,
-                LEFT_BEFORE_IT_BEGAN
-            })
-    void regressionsCompleteAllOperations(String line) {
-        SimResult result = Simulation.run(recorded(line), false);
-        assertThat(result.verdict()).as(result.violations().toString()).isEqualTo(SimResult.Verdict.OK);
+    @MethodSource
+    void regressionsCompleteAllOperations(String line, String probe) {
+        SimResult result = assertReached(Simulation.run(recorded(line), false), probe);
         assertThat(result.replyCount()).isEqualTo(result.options().operationCount());
         assertThat(result.tooManyFaulty()).isFalse();
     }
@@ -311,7 +322,7 @@ class RegressionSeedsTest {
     void journalBoundCoversALongStateTransfer() {
         SimOptions options = recorded("--ops 200 --think 40 --crash 3@0 --restart 3@300 --drop-type state_nodes=1"
                 + " --gst 3s --parameters checkpointInterval=4,window=8,pipelineDepth=1,statusIntervalMillis=50");
-        assertThat(Simulation.run(options, false).violations()).isEmpty();
+        assertExercised(Simulation.run(options, false), STATE_TRANSFER);
     }
 
     /** These runs were recorded at feature level 3, and a different level changes their timing. */

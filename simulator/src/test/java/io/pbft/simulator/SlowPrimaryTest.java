@@ -1,5 +1,6 @@
 package io.pbft.simulator;
 
+import static io.pbft.simulator.SimAssertions.assertExercised;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import java.util.List;
@@ -18,9 +19,7 @@ class SlowPrimaryTest {
 
     private static SimResult run(String line) {
         SimResult result = Simulation.run(SimOptions.parse(List.of((line + DEFAULTS).split(" "))), false);
-        assertThat(result.verdict())
-                .as("%s: %s", result.reproduceCommand(), result.violations())
-                .isEqualTo(SimResult.Verdict.OK);
+        assertExercised(result);
         return result;
     }
 

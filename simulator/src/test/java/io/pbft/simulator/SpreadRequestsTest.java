@@ -1,5 +1,6 @@
 package io.pbft.simulator;
 
+import static io.pbft.simulator.SimAssertions.assertExercised;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import java.util.List;
@@ -10,9 +11,7 @@ import org.junit.jupiter.params.provider.ValueSource;
 class SpreadRequestsTest {
     private static SimResult run(String line) {
         SimResult result = Simulation.run(SimOptions.parse(List.of((line + " --spread 1 --codec").split(" "))), true);
-        assertThat(result.verdict())
-                .as("%s: %s", result.reproduceCommand(), result.violations())
-                .isEqualTo(SimResult.Verdict.OK);
+        assertExercised(result);
         return result;
     }
 

@@ -1,5 +1,6 @@
 package io.pbft.simulator;
 
+import static io.pbft.simulator.SimAssertions.assertExercised;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import java.util.List;
@@ -18,7 +19,7 @@ class StorageQuotasTest {
         String options = "--clients 3 --ops 90 --think 20 --set-quota 0@0ms --set-quota 1@100ms " + faults;
         SimResult result = Simulation.run(SimOptions.parse(List.of(options.split(" "))));
 
-        assertThat(result.violations()).isEmpty();
+        assertExercised(result, "a write exceeds its client's quota");
         assertThat(result.replyCount()).isEqualTo(90);
     }
 }

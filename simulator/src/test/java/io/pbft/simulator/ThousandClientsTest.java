@@ -1,5 +1,6 @@
 package io.pbft.simulator;
 
+import static io.pbft.simulator.SimAssertions.assertExercised;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import java.util.Collections;
@@ -17,9 +18,7 @@ class ThousandClientsTest {
         String line = "--seed 1 --clients " + CLIENTS + " --ops " + EACH * CLIENTS + behaviour
                 + " --parameters batchOperationsMax=50,pipelineDepth=1,sessionWindow=4096";
         SimResult result = Simulation.run(SimOptions.parse(List.of(line.split(" "))), false);
-        assertThat(result.verdict())
-                .as("%s: %s", result.reproduceCommand(), result.violations())
-                .isEqualTo(SimResult.Verdict.OK);
+        assertExercised(result);
         assertThat(result.highestView()).isZero();
         return result;
     }

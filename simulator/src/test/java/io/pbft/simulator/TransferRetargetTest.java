@@ -1,5 +1,6 @@
 package io.pbft.simulator;
 
+import static io.pbft.simulator.SimAssertions.assertExercised;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import java.util.List;
@@ -32,9 +33,7 @@ class TransferRetargetTest {
         assertThat(transfers.get(0)).contains("STARTED");
         assertThat(transfers.get(1)).contains("STARTED");
         assertThat(transfers.get(transfers.size() - 1)).contains("FINISHED");
-        assertThat(result.verdict())
-                .as("%s: %s", result.reproduceCommand(), result.violations())
-                .isEqualTo(SimResult.Verdict.OK);
+        assertExercised(result);
         assertThat(result.replyCount()).isEqualTo(400);
     }
 

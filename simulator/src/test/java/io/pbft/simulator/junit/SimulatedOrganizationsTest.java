@@ -1,5 +1,6 @@
 package io.pbft.simulator.junit;
 
+import static io.pbft.simulator.SimAssertions.assertExercised;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
@@ -75,9 +76,9 @@ class SimulatedOrganizationsTest {
 
     @Test
     void organizationsChangeClientsByProposals() {
-        cluster()
-                .replay("--seed 3 --organizations a,b --clients 4 --add-client 3@80 --revoke-client 1@120"
-                        + " --change-rights 0@160 --rotate-client 2@200 --crash 1@100 --restart 1@400 --drop 0.02");
+        String line = "--seed 3 --organizations a,b --clients 4 --add-client 3@80 --revoke-client 1@120"
+                + " --change-rights 0@160 --rotate-client 2@200 --crash 1@100 --restart 1@400 --drop 0.02";
+        assertExercised(cluster().run(SimOptions.parse(List.of(line.split(" ")))));
 
         assertThat(callers).containsExactly("0 a [a, b]", "1 b [a, b]", "2 a [a, b]", "3 b [a, b]");
     }

@@ -14,6 +14,7 @@ import io.pbft.simulator.SimOptions;
 import io.pbft.simulator.SimResult;
 import java.time.Duration;
 import java.util.Optional;
+import java.util.function.Consumer;
 import java.util.random.RandomGenerator;
 
 /** A pinned service whose timers succeed, fail, repeat and are cancelled, for the tests and planted bugs of timers. */
@@ -21,9 +22,23 @@ public final class TimerScenario implements ServiceProvider, StateMachine {
     private static final Bytes LOG = Bytes.utf8("log");
     private static final Bytes PREFIX = Service.prefix("deadlines");
 
+    private final Consumer<Operation> onApply;
+
+    private TimerScenario(Consumer<Operation> onApply) {
+        this.onApply = onApply;
+    }
+
+    private static PinnedJar jar(int version, Consumer<Operation> onApply) {
+        return PinnedJar.of("deadlines", version, () -> new TimerScenario(onApply));
+    }
+
     public static SimResult run(SimOptions options) {
-        return SimulatedCluster.ofJars(PinnedJar.of("deadlines", 1, TimerScenario::new))
-                .run(options);
+        return run(options, operation -> {});
+    }
+
+    /** @param onApply receives every execution of an operation or a timer, on any replica */
+    static SimResult run(SimOptions options, Consumer<Operation> onApply) {
+        return SimulatedCluster.ofJars(jar(1, onApply)).run(options);
     }
 
     public static SimResult runWithUpgrade(SimOptions options) {
@@ -31,8 +46,7 @@ public final class TimerScenario implements ServiceProvider, StateMachine {
     }
 
     static SimulatedCluster withUpgrade() {
-        return SimulatedCluster.ofJars(
-                PinnedJar.of("deadlines", 1, TimerScenario::new), PinnedJar.of("deadlines", 2, TimerScenario::new));
+        return SimulatedCluster.ofJars(jar(1, operation -> {}), jar(2, operation -> {}));
     }
 
     @Override
@@ -65,6 +79,7 @@ public final class TimerScenario implements ServiceProvider, StateMachine {
 
     @Override
     public Bytes apply(Operation operation, State state) {
+        onApply.accept(operation);
         String[] words = operation.payload().toUtf8().split(" ");
         if (operation.isTimer()) {
             Bytes log = query(operation, state).concat(Bytes.utf8(operation.timeMillis() % 10_000 + ";"));

@@ -6,8 +6,9 @@ import io.pbft.simulator.Campaign;
 import io.pbft.simulator.CampaignOptions;
 import io.pbft.simulator.CampaignResult;
 import io.pbft.simulator.OptionText;
-import java.io.OutputStream;
+import java.io.ByteArrayOutputStream;
 import java.io.PrintStream;
+import java.nio.charset.StandardCharsets;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
@@ -71,8 +72,10 @@ class PublishedAttacksTest {
     @ValueSource(strings = {"IsolatingPrimary.java", "SlowPrimary.java", "SmallMutations.java"})
     void attackViolatesNothingAmongTheFaultsOfACampaign(String file) throws InterruptedException {
         CampaignOptions options = CampaignOptions.parse(OptionText.words("--seeds 1..3" + ATTACK + file));
-        CampaignResult result = Campaign.run(options, new PrintStream(OutputStream.nullOutputStream()));
+        ByteArrayOutputStream output = new ByteArrayOutputStream();
+        CampaignResult result = Campaign.run(options, new PrintStream(output, true, StandardCharsets.UTF_8));
         assertThat(result.allPassed()).as(result.toJson().toString()).isTrue();
+        assertThat(output.toString(StandardCharsets.UTF_8)).doesNotContain("never acted");
     }
 
     private static List<String> violations(LongFunction<String> search) {

@@ -35,6 +35,7 @@ class SimulationTest {
         prepare.accept(etcd);
         SimResult result = Simulation.run(options, false, keyed -> etcd);
         assertThat(result.violations()).as(line).isEmpty();
+        assertThat(result.runEvents().faults()).as(line).allMatch(fault -> fault.acted());
         assertThat(etcd.history.completed()).as(line).isGreaterThan(100);
         assertThat(etcd.log.model.revision()).as(line).isGreaterThan(50);
         return etcd;
