@@ -13,6 +13,9 @@ import java.nio.ByteBuffer;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.regex.Pattern;
 import java.util.stream.Stream;
 import java.util.zip.Adler32;
 import org.junit.jupiter.api.Test;
@@ -103,6 +106,25 @@ class RiskGuardsTest {
         assertThat(run.exit()).as(run.err()).isZero();
         ClusterConfig cluster = new ClusterDirectory(temp.resolve("cluster")).readNewestConfig();
         assertThat(ClusterIds.disabledServices(cluster.clusterId())).hasSize(disabled);
+    }
+
+    /** Each of these classes fails with {@code --strict} after a warning. Any other message must be a note. */
+    @Test
+    void onlyGuardsPrintWarnings() throws IOException {
+        Pattern label = Pattern.compile("(?i)\"[^\"\\n]*warning:");
+        List<String> printers = new ArrayList<>();
+        for (String module : List.of("pbft-cli", "audit", "simulator", "support")) {
+            try (Stream<Path> files = Files.walk(Path.of("..", module, "src/main/java"))) {
+                for (Path file : files.filter(Files::isRegularFile).toList()) {
+                    if (label.matcher(Files.readString(file)).find()) {
+                        printers.add(file.getFileName().toString());
+                    }
+                }
+            }
+        }
+        assertThat(printers)
+                .as("Pass a risk to RiskOptions.confirm or ReviewText.risk, or print it as a note")
+                .containsExactlyInAnyOrder("RiskOptions.java", "ReviewText.java", "DoctorCommand.java");
     }
 
     @Test

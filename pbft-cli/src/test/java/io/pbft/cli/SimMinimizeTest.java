@@ -46,13 +46,13 @@ class SimMinimizeTest {
         CommandRun run = CommandRun.of("sim", "--seed", "1", "--ops", "3", "--minimize");
         assertThat(run.exit()).isEqualTo(Exit.OK);
         assertThat(run.out()).doesNotContain("smallest");
-        assertThat(run.err()).contains("Warning: --minimize had no effect");
+        assertThat(run.err()).contains("Note: --minimize had no effect");
     }
 
     @Test
     void ineffectiveOptionsWarnWithoutChangingTheExitCode() {
         CommandRun run = CommandRun.of("sim", "--ops", "3", "--byzantine", "0=selective=7,9", "--without", "abc");
         assertThat(run.exit()).isEqualTo(Exit.OK);
-        assertThat(run.err()).contains("lists replica 7", "lists replica 9", "Warning: --without abc had no effect");
+        assertThat(run.err()).contains("lists replica 7", "lists replica 9", "Note: --without abc had no effect");
     }
 }

@@ -114,7 +114,7 @@ public final class Campaign {
     }
 
     private void warn(String warning) {
-        progressOut.println("Warning: " + warning);
+        progressOut.println("Note: " + warning);
     }
 
     private void recordEffectOfOptions(SimResult found) {

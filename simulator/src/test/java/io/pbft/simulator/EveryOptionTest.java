@@ -151,7 +151,7 @@ class EveryOptionTest {
         String output = campaign("--seeds 2..2 --ops 4 " + line, runs);
         assertThat(output).contains("1 of 1 seeds, 0 failed");
         if (OUTPUT.contains(name) || !runs.stream().allMatch(run -> contains(run, line))) {
-            assertThat(output).contains("Warning: " + name + " ");
+            assertThat(output).contains("Note: " + name + " ");
         }
     }
 
@@ -216,7 +216,7 @@ class EveryOptionTest {
                 .asString()
                 .contains(warning);
         assertThat(campaign("--plain --seeds 1..1 --ops 6 " + line, new ArrayList<>()))
-                .containsOnlyOnce("Warning")
+                .containsOnlyOnce("Note:")
                 .contains(warning);
     }
 

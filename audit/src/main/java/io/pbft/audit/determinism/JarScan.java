@@ -149,7 +149,7 @@ public final class JarScan {
 
     private static void print(Path file, List<String> warnings, PrintWriter err) {
         warnings.forEach(
-                warning -> err.println(TerminalText.escapeLine("Warning: " + file.getFileName() + ": " + warning)));
+                warning -> err.println(TerminalText.escapeLine("Note: " + file.getFileName() + ": " + warning)));
     }
 
     /** Returns no bytes if the jar has no such entry. */

@@ -43,7 +43,7 @@ public final class TrialReport {
         }
         // The messages of the jar's code must not imitate further lines of the report.
         lines.forEach(line -> out.println(TerminalText.escapeLine(line)));
-        warnings.forEach(warning -> out.println(TerminalText.escapeLine("Warning: " + warning.asText())));
+        warnings.forEach(warning -> out.println(TerminalText.escapeLine("Note: " + warning.asText())));
         faults.forEach(fault -> out.println(
                 TerminalText.escapeLine("Fault: " + fault.path("message").asText())));
         out.println(hasFaults() ? "The jar failed the trial." : "The jar passed the trial.");

@@ -97,7 +97,7 @@ final class MemberWaitCommand implements Callable<Integer> {
         String outcome = "the proposal " + CancellationReview.summary(proposal) + " is "
                 + ProposalStatusCommand.describe(status);
         if (status == ProposalStatus.EXPIRED_OR_EXECUTED && file == null) {
-            spec.commandLine().getErr().println("Warning: " + outcome);
+            spec.commandLine().getErr().println("Note: " + outcome);
         } else if (status != ProposalStatus.EXECUTED) {
             throw CliException.failed(outcome);
         }

@@ -77,7 +77,7 @@ public final class PendingPlanReview {
             RegistrySnapshot now = session.readRegistry();
             Optional<PendingPlan> pending = change.pendingPlan();
             if (change.isPlanCommitted()) {
-                err.println("Warning: a reconfiguration was already committed and cannot be cancelled. The replicas are"
+                err.println("Note: a reconfiguration was already committed and cannot be cancelled. The replicas are"
                         + " now " + change.awaitCommittedEra().era().members().ids() + ".");
             } else if (pending.isEmpty()) {
                 return;

@@ -12,7 +12,7 @@ import java.nio.file.Files;
 record ReconfigurationProgress(ClusterDirectory clusterDirectory, PrintWriter err) implements Reconfiguration.Listener {
     @Override
     public void membersWillChange() {
-        err.println("Warning: clients of release 0.1.0 do not follow changes of replicas or their keys. They keep"
+        err.println("Note: clients of release 0.1.0 do not follow changes of replicas or their keys. They keep"
                 + " trusting the old set and lose their tolerance of faulty replicas. Upgrade any such clients.");
     }
 
@@ -27,7 +27,7 @@ record ReconfigurationProgress(ClusterDirectory clusterDirectory, PrintWriter er
     }
 
     private void warnOfOldPrograms(String consequence) {
-        err.println("Warning: " + consequence + ". Clients, front ends and recovery agents of "
+        err.println("Note: " + consequence + ". Clients, front ends and recovery agents of "
                 + "releases before 0.4.0 cannot read the new configuration or follow any later change. Upgrade "
                 + "any such programs.");
     }

@@ -1,6 +1,7 @@
 package io.pbft.cli.admin;
 
 import io.pbft.cli.governance.ProposeOptions;
+import io.pbft.cli.governance.StallRisks;
 import io.pbft.protocol.ClusterSettings;
 import io.pbft.protocol.governance.Action;
 import io.pbft.support.CliException;
@@ -51,7 +52,13 @@ public final class StateLimitCommand implements Callable<Integer> {
             });
         }
         return SettingsReport.applyAndPrint(
-                settings -> settings.setStateLimit(bytes, options.dryRun()),
+                settings -> {
+                    ClusterSettings before = settings.read();
+                    if (bytes != before.limitBytes()) {
+                        proposal.risks().confirm(StallRisks.ofSizeLimit(bytes, before.stateBytes()));
+                    }
+                    return settings.setStateLimit(bytes, options.dryRun());
+                },
                 options,
                 spec.commandLine().getOut());
     }

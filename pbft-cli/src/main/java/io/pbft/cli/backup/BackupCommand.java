@@ -96,7 +96,7 @@ public final class BackupCommand implements Callable<Integer> {
             risks.confirm(source.risks());
             long earliest = BackupHeaders.earliestEra(source.header());
             if (earliest > 0) {
-                err.println("pbft: warning: replica " + source.replica() + " lacks the transition proof of era "
+                err.println("pbft: note: replica " + source.replica() + " lacks the transition proof of era "
                         + earliest + ", so verify this backup with a cluster.json of that era or a later one."
                         + " A replica that has been a member for longer may have all proofs");
             }

@@ -185,10 +185,10 @@ public final class ExportCommand implements Callable<Integer> {
             BackupCheck.VerifiedBackup verified =
                     new BackupCheck.Reader(Optional.of(known), journal, work, err).read(in, "exported", sink::accept);
             List<String> warnings = verified.warnings();
-            if (table != null || risks.isStrict()) {
+            if (table != null) {
                 risks.confirm(warnings);
             } else {
-                warnings.forEach(warning -> err.println("pbft: warning: " + warning));
+                risks.confirmOutput(warnings);
             }
             return verified.journal().lastSeq();
         } catch (BackupFile.InvalidBackupException e) {
@@ -206,7 +206,7 @@ public final class ExportCommand implements Callable<Integer> {
         JournalPlan plan = JournalPlan.verify(header, Optional.of(known), journal);
         JournalReplay replay = new JournalReplay(plan, journal, err);
         if (plan.executed().isEmpty()) {
-            replay.printWarnings();
+            replay.printNotes();
             throw CliException.failed("there are no operations to execute after the backup's checkpoint. Back up a"
                     + " stopped replica, or include its journal with --replay-until");
         }
@@ -225,7 +225,7 @@ public final class ExportCommand implements Callable<Integer> {
             }
         });
         replay.run(sink -> BackupFile.readEntries(in, header, (count, bytes) -> {}, sink), work, entry -> {});
-        replay.printWarnings();
+        replay.printNotes();
     }
 
     private void exportFromCluster(ClientConfig config, Bytes beginning, PrintWriter out) {

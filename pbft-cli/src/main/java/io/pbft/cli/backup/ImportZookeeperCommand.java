@@ -4,6 +4,7 @@ import io.pbft.checkpoint.tree.StateEntry;
 import io.pbft.cli.cluster.ClusterDirOption;
 import io.pbft.cli.cluster.ClusterDirectory;
 import io.pbft.cli.cluster.LayoutOptions;
+import io.pbft.cli.support.EnvironmentDefaults;
 import io.pbft.protocol.BuiltInService;
 import io.pbft.protocol.ClusterConfig;
 import io.pbft.support.CliException;
@@ -64,6 +65,7 @@ public final class ImportZookeeperCommand implements Callable<Integer> {
 
     @Option(
             names = "--strict",
+            fallbackValue = EnvironmentDefaults.FLAG_VALUE,
             description = "Disable the experimental guest service in the new cluster (default: enabled).")
     private boolean strict;
 
@@ -98,8 +100,8 @@ public final class ImportZookeeperCommand implements Callable<Integer> {
     private ImportedTree readTree() {
         try {
             return snapshotOnly
-                    ? ZookeeperData.readSnapshot(source, this::warn)
-                    : ZookeeperData.recover(source, logDir, this::warn);
+                    ? ZookeeperData.readSnapshot(source, this::note)
+                    : ZookeeperData.recover(source, logDir, this::note);
         } catch (ImportException e) {
             throw CliException.failed("Cannot import ZooKeeper's data. " + e.getMessage());
         } catch (IOException e) {
@@ -113,8 +115,8 @@ public final class ImportZookeeperCommand implements Callable<Integer> {
         }
     }
 
-    private void warn(String message) {
-        spec.commandLine().getErr().println("pbft: warning: " + message);
+    private void note(String message) {
+        spec.commandLine().getErr().println("pbft: note: " + message);
         spec.commandLine().getErr().flush();
     }
 

@@ -323,8 +323,8 @@ public final class JournalReplay {
     }
 
     /** Prints the {@link #warnings}. */
-    public void printWarnings() {
-        warnings().forEach(warning -> err.println("pbft: warning: " + warning));
+    public void printNotes() {
+        warnings().forEach(warning -> err.println("pbft: note: " + warning));
         err.flush();
     }
 }

@@ -44,7 +44,7 @@ public final class ReceiptProofFile {
             return;
         }
         ClientKey key = new ClientKey(client.clientId(), client.privateKey());
-        String warning = "pbft: warning: the receipt may verify only with the cluster.json of era " + receiptEra + ": ";
+        String warning = "pbft: note: the receipt may verify only with the cluster.json of era " + receiptEra + ": ";
         // A faulty replica can alter any proof that is not verified here.
         ClusterConfig trusted = KnownEras.loadBeside(configFile, client.cluster())
                 .findConfig(fromEra, List.of())
@@ -58,7 +58,7 @@ public final class ReceiptProofFile {
             err.println("pbft: keep " + pathFor(receipt) + " with the receipt, to verify it with a cluster.json of era "
                     + fromEra);
             if (trusted.era().number() > fromEra) {
-                err.println("pbft: warning: cannot check the changes before era "
+                err.println("pbft: note: cannot check the changes before era "
                         + trusted.era().number()
                         + ", because there is no " + KnownEras.fileName(fromEra) + " next to " + configFile
                         + ". Run 'pbft verify' with the cluster.json of era " + fromEra
@@ -82,7 +82,7 @@ public final class ReceiptProofFile {
                             ? List.of(EraProofChain.decodeResponse(Bytes.wrap(in.readNBytes(Limits.FRAME_BYTES_MAX))))
                             : EraHistory.singleUseIterable(() -> readPage(in)));
         } catch (IOException | UncheckedIOException | MalformedMessage e) {
-            err.println("pbft: warning: ignoring " + file + ", which is unreadable or corrupt: " + e.getMessage());
+            err.println("pbft: note: ignoring " + file + ", which is unreadable or corrupt: " + e.getMessage());
             return reader.apply(List.of());
         }
     }

@@ -9,6 +9,7 @@ import io.pbft.checkpoint.journal.SegmentJournal;
 import io.pbft.cli.cluster.ClusterDirOption;
 import io.pbft.cli.cluster.ClusterDirectory;
 import io.pbft.cli.cluster.StatusCollector;
+import io.pbft.cli.support.EnvironmentDefaults;
 import io.pbft.crypto.KeyFiles;
 import io.pbft.protocol.ClusterConfig;
 import io.pbft.protocol.ConfigException;
@@ -68,6 +69,7 @@ public final class DoctorCommand implements Callable<Integer> {
 
     @Option(
             names = "--strict",
+            fallbackValue = EnvironmentDefaults.FLAG_VALUE,
             description = "Also report a rejoined replica's old key, different JDKs, a missing"
                     + " size limit and enabled guests.")
     private boolean strict;

@@ -8,14 +8,19 @@ import io.pbft.protocol.Rights;
 import io.pbft.protocol.governance.Action;
 import io.pbft.protocol.governance.ActionType;
 import io.pbft.protocol.governance.ClientRecord;
+import io.pbft.protocol.governance.Grant;
 import java.util.ArrayList;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Set;
+import java.util.regex.Pattern;
 
 /** Warns about the actions of a proposal that give access to the data of a different organization. */
 public final class AccessReview {
     private static final String ALL_DATA = " the data of all organizations.";
+
+    /** Matches the quoted prefix of a whole table, and that of the layouts and indexes of all tables. */
+    private static final Pattern SHARED_TABLE = Pattern.compile("\"([^#]+#|_)\"");
 
     /** The keys that an organization can access, or could access, through {@code source}. */
     private record Scope(String owner, String source, Rights rights) {}
@@ -23,11 +28,13 @@ public final class AccessReview {
     private final List<Scope> scopes = new ArrayList<>();
     private final ClusterConfig cluster;
     private final JsonNode lastConfig;
+    private final boolean usesGrant;
     private final ReviewText text;
 
-    AccessReview(ClusterConfig cluster, JsonNode lastConfig, ReviewText text) {
+    AccessReview(ClusterConfig cluster, JsonNode lastConfig, boolean usesGrant, ReviewText text) {
         this.cluster = cluster;
         this.lastConfig = lastConfig;
+        this.usesGrant = usesGrant;
         this.text = text;
         for (JsonNode client : lastConfig.path("registered")) {
             String source = (client.path("served").asBoolean() ? "" : "the revoked ")
@@ -52,7 +59,7 @@ public final class AccessReview {
             case CLIENT -> describeClientAction(action);
             case SERVICE -> {
                 if (activatesCode(action)) {
-                    text.warn("The new code can read, change and disclose" + ALL_DATA);
+                    text.note("The new code can read, change and disclose" + ALL_DATA);
                 }
             }
         }
@@ -62,20 +69,20 @@ public final class AccessReview {
         switch ((ActionType.Era) action.type()) {
             case ADD_REPLICA -> {
                 Action.AddReplica add = (Action.AddReplica) action;
-                text.warn("Even before it is a member, replica " + add.replica().id() + " of " + add.owner() + " copies"
+                text.note("Even before it is a member, replica " + add.replica().id() + " of " + add.owner() + " copies"
                         + ALL_DATA);
             }
             case SET_REPLICA_KEY, SET_RECOVERY_AGENT ->
-                text.warn("The holder of a replica's key or recovery key can copy" + ALL_DATA);
+                text.note("The holder of a replica's key or recovery key can copy" + ALL_DATA);
             case SET_KEYS ->
-                text.warn("The holder of these keys votes for " + ((Action.SetKeys) action).name()
+                text.note("The holder of these keys votes for " + ((Action.SetKeys) action).name()
                         + " and controls its clients.");
             case SET_PARAMETER -> {
                 Action.SetParameter set = (Action.SetParameter) action;
                 if (set.name().equals("ledger")
                         && set.value() > 0
                         && !cluster.parameters().hasLedger()) {
-                    text.warn("The ledger retains deleted values, and lets every registered observer read" + ALL_DATA);
+                    text.note("The ledger retains deleted values, and lets every registered observer read" + ALL_DATA);
                 }
             }
             case ADMIT, EXPEL, SET_THRESHOLD, REMOVE_REPLICA, MOVE_REPLICA, SET_RECOVERY, REMOVE_RECOVERY_AGENT -> {}
@@ -86,13 +93,21 @@ public final class AccessReview {
         switch ((ActionType.Client) action.type()) {
             case ADD_CLIENT -> {
                 Action.AddClient add = (Action.AddClient) action;
-                compare(new Scope(
-                        add.client().owner(), "a new client", add.client().rights()));
+                compare(
+                        new Scope(
+                                add.client().owner(),
+                                "a new client",
+                                add.client().rights()),
+                        !usesGrant);
             }
             case SET_GRANT -> {
                 Action.SetGrant set = (Action.SetGrant) action;
-                compare(new Scope(
-                        set.grant().organization(), "the new grant", set.grant().rights()));
+                compare(
+                        new Scope(
+                                set.grant().organization(),
+                                "the new grant",
+                                set.grant().rights()),
+                        !isRenewal(set.grant()));
             }
             case UPDATE_CLIENT -> describeUpdate((Action.UpdateClient) action);
             case REVOKE_CLIENT, SET_QUOTA, SET_LEDGER_BUDGET, WITHDRAW_GRANT, RESTORE_IDENTITY, USE_GRANT -> {}
@@ -112,39 +127,78 @@ public final class AccessReview {
         ClientRecord after = update.after();
         String client = "client-" + update.id();
         if (!before.owner().equals(after.owner())) {
-            text.warn("Client " + update.id() + " and its data pass from " + name(before.owner()) + " to "
+            text.note("Client " + update.id() + " and its data pass from " + name(before.owner()) + " to "
                     + name(after.owner()) + ".");
         }
         if (!before.key().equals(after.key()) || !before.owner().equals(after.owner())) {
-            text.warn("The holder of the key " + after.key() + " will act for " + name(after.owner())
+            text.note("The holder of the key " + after.key() + " will act for " + name(after.owner())
                     + " and have access to its data.");
         }
-        compare(new Scope(after.owner(), client, after.rights()));
+        boolean keepsAccess = before.owner().equals(after.owner()) && includes(before.rights(), after.rights());
+        compare(new Scope(after.owner(), client, after.rights()), !usesGrant && !keepsAccess);
     }
 
-    /** Reports one overlap per organization, so that many clients cannot bury the other warnings. */
-    private void compare(Scope added) {
+    /** Returns whether the organization's present grant already gives all of this access. */
+    private boolean isRenewal(Grant grant) {
+        for (JsonNode present : lastConfig.path("grants")) {
+            if (present.path("organization").asText().equals(grant.organization())) {
+                List<String> services = new ArrayList<>();
+                present.path("services").forEach(name -> services.add(name.asText()));
+                return services.containsAll(grant.services()) && includes(rights(present), grant.rights());
+            }
+        }
+        return false;
+    }
+
+    private static boolean includes(Rights before, Rights after) {
+        return (after.readOnly() || !before.readOnly())
+                && (after.prefixes().isEmpty()
+                        ? before.prefixes().isEmpty()
+                        : after.prefixes().stream().allMatch(before::cover));
+    }
+
+    /**
+     * Reports at most one note and one warning per organization, so that many clients cannot bury the other warnings.
+     *
+     * @param widens whether the access is new, and not already approved
+     */
+    private void compare(Scope added, boolean widens) {
         Rights rights = added.rights();
         if (rights.equals(Rights.OBSERVER)) {
             return;
         }
         if (rights.prefixes().isEmpty()) {
-            text.warn("A client without a prefix can " + verbs(rights) + ALL_DATA);
+            text.riskIf(
+                    widens,
+                    "A client without a prefix can " + verbs(rights) + ALL_DATA + " To restrict it, pass --prefix.");
         } else if (!lastConfig.has("registered")) {
-            text.warn("The prefixes may cover the data of other organizations. To check, run 'pbft config' first.");
+            text.note("The prefixes may cover the data of other organizations. To check, run 'pbft config' first.");
         }
         if (!rights.readOnly() && rights.prefixes().contains(GuestRequest.PERMISSION_PREFIX)) {
-            text.warn("The prefix pbft/guests permits creating guests, which run on every replica.");
+            text.note("The prefix pbft/guests permits creating guests, which run on every replica.");
         }
-        Set<String> reported = new HashSet<>(Set.of(added.owner()));
+        Set<String> noted = new HashSet<>(Set.of(added.owner()));
+        Set<String> warned = new HashSet<>(noted);
         for (Scope other : scopes) {
-            if (overlap(rights, other.rights()) && reported.add(other.owner())) {
-                text.warn("Through " + added.source() + ", " + name(added.owner()) + " can " + verbs(rights)
-                        + " data of " + name(other.owner()) + ", because the prefixes overlap with those of "
-                        + other.source() + ".");
+            boolean intrudes = widens && intrudes(rights, other.rights());
+            if (overlap(rights, other.rights()) && (intrudes ? warned : noted).add(other.owner())) {
+                text.riskIf(
+                        intrudes,
+                        "Through " + added.source() + ", " + name(added.owner()) + " can " + verbs(rights)
+                                + " data of " + name(other.owner()) + ", because the prefixes overlap with those of "
+                                + other.source() + ".");
             }
         }
         scopes.add(added);
+    }
+
+    /** Returns whether a prefix reaches keys that were set aside for {@code other}, as opposed to a shared table. */
+    private static boolean intrudes(Rights added, Rights other) {
+        return other.prefixes().stream()
+                .filter(theirs ->
+                        !SHARED_TABLE.matcher(ReviewText.quote(theirs)).matches())
+                .anyMatch(theirs ->
+                        added.prefixes().stream().anyMatch(own -> own.startsWith(theirs) || theirs.startsWith(own)));
     }
 
     /** Returns whether both rights cover a common key. */

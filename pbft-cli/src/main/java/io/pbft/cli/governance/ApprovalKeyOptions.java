@@ -1,5 +1,6 @@
 package io.pbft.cli.governance;
 
+import io.pbft.cli.support.RiskOptions;
 import io.pbft.crypto.Ed25519;
 import io.pbft.crypto.KeyFiles;
 import io.pbft.crypto.PublicKey;
@@ -40,12 +41,12 @@ public final class ApprovalKeyOptions {
     }
 
     /** Prints the review and signs. */
-    Approval approve(Signable signable, OrganizationDirectory own, PrintWriter err) {
-        return approve(signable, own.approvalKeyFile(), err);
+    Approval approve(Signable signable, OrganizationDirectory own, RiskOptions risks, PrintWriter err) {
+        return approve(signable, own.approvalKeyFile(), risks, err);
     }
 
-    Approval approve(Signable signable, Path keyFile, PrintWriter err) {
-        byte[] payload = signable.reviewedPayload(err);
+    Approval approve(Signable signable, Path keyFile, RiskOptions risks, PrintWriter err) {
+        byte[] payload = signable.reviewedPayload(risks, err);
         if (agent.isPresent()) {
             return callAgent(() -> signWithAgent(agent.get(), payload, signable));
         }

@@ -2,9 +2,10 @@ package io.pbft.cli.governance;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import io.pbft.client.admin.AdminClient;
+import io.pbft.protocol.ClusterConfig;
 import io.pbft.protocol.governance.Action;
 import io.pbft.protocol.governance.Proposal;
-import java.io.PrintWriter;
+import java.util.List;
 import java.util.Optional;
 import java.util.stream.Collectors;
 
@@ -13,7 +14,7 @@ public final class CancellationReview {
     private CancellationReview() {}
 
     /** Always states the rule, because a different proposal can start to wait between an approval and its submission. */
-    static void describe(Proposal proposal, JsonNode lastConfig, ReviewText text) {
+    static void describe(Proposal proposal, ClusterConfig cluster, JsonNode lastConfig, ReviewText text) {
         text.value("cancels", "all open proposals, and any accepted proposal that is waiting for new replicas,");
         text.value("", "even if it is accepted after you approve. 'pbft proposal status' checks for one now");
         JsonNode pending = lastConfig.path("pending");
@@ -23,22 +24,32 @@ public final class CancellationReview {
                         .asText()
                         .equals(proposal.charterId().toHex())
                 && !pending.path("proposal").asText().equals(proposal.digest().toHex())) {
-            text.warn(warning(pending.path("summary").asText("that 'pbft config' shows")));
+            text.riskIf(
+                    !onlyCancels(proposal, cluster),
+                    effect(pending.path("summary").asText("that 'pbft config' shows")));
         }
     }
 
-    /** Warns about the proposal that a submission would cancel now, and returns it. */
-    static Optional<Proposal> warnOnline(AdminClient admin, Proposal proposal, PrintWriter err) {
-        Optional<Proposal> cancelled = proposal.kind() != Action.Kind.ERA
+    /** Returns whether the cancellation is the proposal's purpose, as with {@code pbft member cancel}. */
+    static boolean onlyCancels(Proposal proposal, ClusterConfig cluster) {
+        return proposal.actions()
+                .equals(List.of(new Action.SetThreshold(cluster.charter().threshold())));
+    }
+
+    /** Returns the proposal that a submission would cancel now. */
+    static Optional<Proposal> cancelledBy(AdminClient admin, Proposal proposal) {
+        return proposal.kind() != Action.Kind.ERA
                 ? Optional.empty()
                 : admin.waitingProposal()
                         .filter(waiting ->
                                 !waiting.equals(proposal) && waiting.charterId().equals(proposal.charterId()));
-        cancelled.ifPresent(waiting -> err.println("Warning: " + warning(summary(waiting))));
-        return cancelled;
     }
 
-    private static String warning(String waiting) {
+    static String effect(Proposal waiting) {
+        return effect(summary(waiting));
+    }
+
+    private static String effect(String waiting) {
         return "This proposal cancels the accepted, waiting proposal " + waiting + ".";
     }
 

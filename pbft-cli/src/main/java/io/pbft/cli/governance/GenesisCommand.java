@@ -7,6 +7,7 @@ import io.pbft.cli.cluster.ClusterDirOption;
 import io.pbft.cli.cluster.ClusterDirectory;
 import io.pbft.cli.cluster.UnassignedKeyStore;
 import io.pbft.cli.support.CommandGroup;
+import io.pbft.cli.support.RiskOptions;
 import io.pbft.crypto.Bytes;
 import io.pbft.crypto.Ed25519;
 import io.pbft.crypto.io.DurableFiles;
@@ -89,6 +90,9 @@ public final class GenesisCommand extends CommandGroup {
         @Mixin
         private SuccessorOptions successor;
 
+        @Mixin
+        private RiskOptions risks;
+
         private ProtocolParameters parameters(ProtocolParameters defaults) {
             int[] values = ParameterValues.toArray(defaults);
             // A successor numbers its replicas again.
@@ -134,8 +138,11 @@ public final class GenesisCommand extends CommandGroup {
                 throw CliException.usage("cannot build the genesis: " + e.getMessage(), e);
             }
             review.print(spec.commandLine().getErr());
-            jars.forEach(jar -> JarScan.print(
-                    Path.of(jar), FeatureLevel.NEWEST, spec.commandLine().getErr()));
+            risks.confirmReviewed(review.risks());
+            for (String jar : jars) {
+                risks.confirm(JarScan.review(
+                        Path.of(jar), FeatureLevel.NEWEST, spec.commandLine().getErr()));
+            }
             new TextBlock(
                             TextBlock.Kind.GENESIS,
                             Bytes.utf8(Json.parse(genesis.toJson()).toString()))

@@ -155,7 +155,10 @@ public final class GrantOptions {
         return Optional.of(new Proposal.Approved(
                 proposal,
                 List.of(approvalKey.approve(
-                        signable, options.own(), spec.commandLine().getErr()))));
+                        signable,
+                        options.own(),
+                        options.risks(),
+                        spec.commandLine().getErr()))));
     }
 
     private static int submit(AdminClient admin, List<Action> actions, Optional<Proposal.Approved> approved) {

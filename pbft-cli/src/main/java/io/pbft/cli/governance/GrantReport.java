@@ -72,8 +72,8 @@ public final class GrantReport {
         text.value(
                 "revokes",
                 "those with wider access, permanently" + uncovered(grant.organization(), grant::covers, lastConfig));
-        text.warn(grant.organization() + " can add clients with this access and replace their keys without a vote.");
-        text.warnIfRestricted(grant.rights());
+        text.note(grant.organization() + " can add clients with this access and replace their keys without a vote.");
+        text.noteIfRestricted(grant.rights());
         if (!lastConfig.has("grants")) {
             text.risk("The grant may replace a narrower one or revoke clients. To check, run 'pbft config' first.");
         }

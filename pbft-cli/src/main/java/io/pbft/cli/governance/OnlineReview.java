@@ -6,6 +6,7 @@ import io.pbft.cli.service.JarRisks;
 import io.pbft.client.admin.AdminClient;
 import io.pbft.client.admin.RegisteredClient;
 import io.pbft.protocol.ClusterConfig;
+import io.pbft.protocol.ClusterSettings;
 import io.pbft.protocol.governance.Action;
 import io.pbft.protocol.governance.Proposal;
 import io.pbft.protocol.membership.ServiceReport;
@@ -19,12 +20,20 @@ record OnlineReview(AdminClient admin, ClusterConfig cluster, OrganizationDirect
     /** Returns the last saved configuration, with current values for the parts that the proposal depends on. */
     JsonNode currentConfig(Proposal proposal) {
         ObjectNode known = own.lastConfig() instanceof ObjectNode saved ? saved : Json.object();
+        // The callers ask the cluster which proposal is waiting.
+        known.remove("pending");
         if (has(proposal, Action.Admit.class) || has(proposal, Action.RestoreIdentity.class)) {
             admin.reservations().ifPresent(current -> ReservationReview.save(current, cluster.charter(), known));
         }
-        if (has(proposal, Action.SetGrant.class) || has(proposal, Action.RestoreIdentity.class)) {
+        if (has(proposal, Action.SetGrant.class)
+                || has(proposal, Action.AddClient.class)
+                || has(proposal, Action.RestoreIdentity.class)) {
             admin.grants().stream().map(GrantReport::toJson).forEach(known.putArray("grants")::add);
             admin.clients().stream().map(OnlineReview::toJson).forEach(known.putArray("registered")::add);
+        }
+        if (has(proposal, Action.ChangeSettings.class)) {
+            ClusterSettings now = admin.settings();
+            known.withObject("/settings").put("limitBytes", now.limitBytes()).put("stateBytes", now.stateBytes());
         }
         if (has(proposal, Action.ChangeJar.class)) {
             List<ServiceReport> reports = own.probe(cluster).stream()
@@ -73,6 +82,7 @@ record OnlineReview(AdminClient admin, ClusterConfig cluster, OrganizationDirect
         ObjectNode node = Json.object()
                 .put("node", "client-" + client.id())
                 .put("name", client.name())
+                .put("publicKey", client.key().toString())
                 .put("owner", client.owner())
                 .put("served", !client.revoked())
                 .put("readOnly", client.rights().readOnly());

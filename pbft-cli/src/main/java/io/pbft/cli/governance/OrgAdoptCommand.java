@@ -2,6 +2,7 @@ package io.pbft.cli.governance;
 
 import io.pbft.cli.cluster.ClusterDirOption;
 import io.pbft.cli.cluster.ClusterDirectory;
+import io.pbft.cli.support.RiskOptions;
 import io.pbft.client.ClientConfig;
 import io.pbft.client.admin.AdminClient;
 import io.pbft.client.admin.RegisteredClient;
@@ -57,6 +58,9 @@ final class OrgAdoptCommand implements Callable<Integer> {
     @Option(names = "--confirm", description = "Adopt the charter.")
     private boolean confirmed;
 
+    @Mixin
+    private RiskOptions risks;
+
     @Parameters(
             arity = "1..*",
             paramLabel = "DESCRIPTOR",
@@ -83,11 +87,13 @@ final class OrgAdoptCommand implements Callable<Integer> {
                 keyFiles.stream().map(KeyFiles::readPrivate).toList())) {
             ClusterConfig cluster = admin.config();
             Charter charter = charter(cluster, descriptors);
-            describe(cluster, charter, admin.clients()).print(out);
+            ReviewText review = describe(cluster, charter, admin.clients());
+            review.print(out);
             if (!confirmed) {
                 throw CliException.failed(
                         "nothing was changed. Upgrade the programs above, then repeat the command with --confirm");
             }
+            risks.confirmReviewed(review.risks());
             directory.replaceConfig(cluster);
             admin.adoptCharter(threshold, charter.organizations());
         }
@@ -134,6 +140,8 @@ final class OrgAdoptCommand implements Callable<Integer> {
         text.line("Charter " + charter.id().toHex());
         text.organizations(adopted, Optional.empty());
         text.outcome(adopted);
+        StallRisks.added(StallRisks.of(EraConfig.of(cluster)), StallRisks.of(adopted))
+                .forEach(text::risk);
         text.line("These programs stop working if they use a release before 0.4.0, which the replicas cannot detect");
         clients.stream()
                 .filter(client -> !client.revoked())
@@ -146,9 +154,9 @@ final class OrgAdoptCommand implements Callable<Integer> {
                 .agents()
                 .forEach(agent ->
                         text.value("agent " + agent.replica(), "the recovery agent of replica " + agent.replica()));
-        text.warn("The administrators' keys stop working. Every later change needs a proposal.");
-        text.warn("The existing clients belong to no organization, so an expulsion does not revoke them.");
-        text.warn("Anyone who has had a copy of a replica's key or recovery key still controls that"
+        text.note("The administrators' keys stop working. Every later change needs a proposal.");
+        text.note("The existing clients belong to no organization, so an expulsion does not revoke them.");
+        text.note("Anyone who has had a copy of a replica's key or recovery key still controls that"
                 + " replica. Rotate such keys.");
         return text;
     }

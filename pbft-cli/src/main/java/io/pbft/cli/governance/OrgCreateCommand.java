@@ -5,6 +5,7 @@ import io.pbft.cli.cluster.ClusterDirectory;
 import io.pbft.cli.cluster.PublicKeyConverter;
 import io.pbft.cli.cluster.UnassignedKeyStore;
 import io.pbft.cli.support.HostPort;
+import io.pbft.cli.support.RiskOptions;
 import io.pbft.client.ClientConfig;
 import io.pbft.crypto.PublicKey;
 import io.pbft.crypto.Signature;
@@ -109,6 +110,8 @@ final class OrgCreateCommand implements Callable<Integer> {
         }
         Signable signable = Signable.of(descriptor, Optional.empty());
         boolean external = approvalKey.isPresent() && !signer.hasAgent();
+        // The review of a descriptor has no risks, so this command has no options for them.
+        RiskOptions noRisks = new RiskOptions();
         TextBlock block = signable.result()
                 .apply(
                         external
@@ -116,7 +119,10 @@ final class OrgCreateCommand implements Callable<Integer> {
                                         descriptor.approvalKey(),
                                         Signature.copyOf(new byte[Signature.SIZE], 0, Signature.SIZE))
                                 : signer.approve(
-                                        signable, own, spec.commandLine().getErr()));
+                                        signable,
+                                        own,
+                                        noRisks,
+                                        spec.commandLine().getErr()));
         TextBlock.writeNew(own.descriptorFile(), block.format().getBytes(StandardCharsets.US_ASCII));
         if (external) {
             spec.commandLine()

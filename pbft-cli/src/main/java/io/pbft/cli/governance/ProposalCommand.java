@@ -123,7 +123,7 @@ public final class ProposalCommand extends CommandGroup {
         @Option(
                 names = "--jar",
                 paramLabel = "JAR",
-                description = "Check that FILE names this jar, and warn about risky code without running it.")
+                description = "Check that FILE names this jar, and report risky code without running it.")
         private List<Path> jars = List.of();
 
         @Option(
@@ -185,8 +185,7 @@ public final class ProposalCommand extends CommandGroup {
                     ? adminKey.orElse(own().directory().adminDirectory(0).resolve(ClientConfig.KEY_FILE))
                     : own().approvalKeyFile();
             Approval approval =
-                    key.approve(signable, keyFile, spec.commandLine().getErr());
-            risks.confirmReviewed(signable.review().risks());
+                    key.approve(signable, keyFile, risks, spec.commandLine().getErr());
             signable.result().apply(approval).print(spec);
             return Exit.OK;
         }
@@ -206,8 +205,7 @@ public final class ProposalCommand extends CommandGroup {
         @Override
         public Integer call() {
             Signable signable = readReviewed();
-            byte[] payload = signable.reviewedPayload(spec.commandLine().getOut());
-            risks.confirmReviewed(signable.review().risks());
+            byte[] payload = signable.reviewedPayload(risks, spec.commandLine().getOut());
             TextBlock.writeNew(payloadFile, payload);
             return Exit.OK;
         }
@@ -228,8 +226,7 @@ public final class ProposalCommand extends CommandGroup {
         public Integer call() {
             Signature signature = Documents.signature(signatureFile);
             Signable signable = readReviewed();
-            signable.reviewedPayload(spec.commandLine().getErr());
-            risks.confirmReviewed(signable.review().risks());
+            signable.reviewedPayload(risks, spec.commandLine().getErr());
             signable.result().apply(signable.approvalWith(signature)).print(spec);
             return Exit.OK;
         }
@@ -283,9 +280,8 @@ public final class ProposalCommand extends CommandGroup {
                     MarginWarning.print(
                             cluster, own.probe(cluster), spec.commandLine().getErr());
                 }
-                Optional<Proposal> cancelled = CancellationReview.warnOnline(
-                        admin, proposal, spec.commandLine().getErr());
-                cancelled.ifPresent(any -> risks.confirmPrinted());
+                Optional<Proposal> cancelled = CancellationReview.cancelledBy(admin, proposal);
+                risks.confirm(cancelled.map(CancellationReview::effect).stream().toList());
                 ProposalResult result = admin.submit(proposal, approvals);
                 if (proposal.kind() == Action.Kind.ERA) {
                     new AwaitedProposal(dir.clusterDirectory())

@@ -74,17 +74,17 @@ final class ProposalReview {
                         .orElse(Phrases.pluralize(before.charter().threshold(), "approval") + " from "
                                 + ReviewText.names(before.charter())));
         proposal.actions().forEach(review::describe);
-        proposal.actions().forEach(new AccessReview(cluster, lastConfig, text)::describe);
+        proposal.actions().forEach(new AccessReview(cluster, lastConfig, review.usesGrant, text)::describe);
         text.outcome(after);
         StallRisks.added(StallRisks.of(before), StallRisks.of(after)).forEach(text::risk);
         if (proposal.kind() == Action.Kind.ERA) {
-            CancellationReview.describe(proposal, lastConfig, text);
+            CancellationReview.describe(proposal, cluster, lastConfig, text);
         }
         if (new Quorum(after.replicas().size()).faulty() < cluster.quorum().faulty()) {
-            text.warn("The cluster will tolerate fewer faulty replicas than it does now.");
+            text.note("The cluster will tolerate fewer faulty replicas than it does now.");
         }
         if (after.parameters().hasLedger() && !before.parameters().hasLedger()) {
-            text.warn("The ledger cannot be disabled again, and grows on every replica until it is pruned.");
+            text.note("The ledger cannot be disabled again, and grows on every replica until it is pruned.");
         }
         if (before.recovery().isEnabled() || after.recovery().isEnabled()) {
             review.describeRecovery(after);
@@ -148,7 +148,7 @@ final class ProposalReview {
                         "Set the recovery key of " + replicaName(set.replica()),
                         recoveryKey(set.replica()),
                         newKey(set.key()));
-                text.warn("The holder of a recovery key can replace the key of its replica,"
+                text.note("The holder of a recovery key can replace the key of its replica,"
                         + " and so controls that replica.");
             }
             case REMOVE_RECOVERY_AGENT -> {
@@ -221,7 +221,7 @@ final class ProposalReview {
                 describeClient("Change client " + update.id() + " to", update.after());
                 newKey(update.after().key());
                 if (!update.before().owner().equals(update.after().owner())) {
-                    text.warn("The timers that client " + update.id() + " has set will act for "
+                    text.note("The timers that client " + update.id() + " has set will act for "
                             + update.after().owner()
                             + ". Review them with pbft timer list, or add a new client instead.");
                 }
@@ -252,7 +252,7 @@ final class ProposalReview {
                 .orElse(client(set.id()).isPresent() ? NONE : UNKNOWN);
         text.change("Set the quota of " + clientName(set.id()), before, quota(set.quotaBytes()));
         find("quotas", "client", String.valueOf(set.id()))
-                .ifPresent(quota -> warnIfReached(set.quotaBytes(), quota.path("usedBytes")));
+                .ifPresent(quota -> noteIfReached(set.quotaBytes(), quota.path("usedBytes")));
     }
 
     private void describeLedgerBudget(Action.SetLedgerBudget set) {
@@ -264,7 +264,7 @@ final class ProposalReview {
                         .map(budget -> size(budget.path("bytesPerDay").asLong()))
                         .orElse(lastConfig.has("ledgerBudgets") ? NONE : UNKNOWN),
                 set.bytesPerDay() == 0 && !isDefault ? "the default, if there is one" : size(set.bytesPerDay()));
-        text.warn(
+        text.note(
                 set.bytesPerDay() == 0
                         ? "An organization without a ledger budget can fill the disks of all organizations."
                         : "Requests beyond a budget wait until it refills. Replicas and observers need release 0.5.0.");
@@ -291,11 +291,11 @@ final class ProposalReview {
                 "Activate a version of the service " + activate.service(),
                 activate.fromVersion(),
                 activate.toVersion());
-        text.warn("An activation cannot be undone. A replica that lacks the version halts.");
+        text.note("An activation cannot be undone. A replica that lacks the version halts.");
         WorkLimitOptions.noteOnActivation(activate.service(), activate.fromVersion(), activate.toVersion())
-                .ifPresent(text::warn);
+                .ifPresent(text::note);
         if (!activate.service().equals(FeatureLevel.SERVICE)) {
-            text.warn("Unless the service is built in, this proposal does not name its code. A pinned jar would.");
+            text.note("Unless the service is built in, this proposal does not name its code. A pinned jar would.");
         } else if (activate.toVersion() > FeatureLevel.NEWEST) {
             text.risk("This release supports feature levels only up to " + FeatureLevel.NEWEST
                     + ". Do not approve unless the replicas run a release with level " + activate.toVersion()
@@ -306,7 +306,7 @@ final class ProposalReview {
     private void describeJar(Action.ChangeJar change) {
         if (change.next().isRetired()) {
             text.line("Retire the service " + change.next().service() + ", which keeps its data");
-            text.warn("All operations and reads of a retired service fail, for every organization.");
+            text.note("All operations and reads of a retired service fail, for every organization.");
         } else {
             text.line("Activate " + change.next().describe());
             text.jar(change.next());
@@ -316,22 +316,22 @@ final class ProposalReview {
             if (change.limits()
                     .filter(limits -> limits.steps() > WorkLimits.DEFAULT.steps())
                     .isPresent()) {
-                text.warn(
+                text.note(
                         "The step limit exceeds the default, so a faulty operation can pause the cluster for longer.");
             }
             if (change.minSteps() > 0) {
                 text.value("price", "at least " + change.minSteps() + " steps per call");
-                text.warn("A batch will run only about " + WorkBudget.STEPS / change.minSteps()
+                text.note("A batch will run only about " + WorkBudget.STEPS / change.minSteps()
                         + " calls of this service, which limits its throughput.");
             }
             if (!change.confirmsOutcomes()) {
-                text.warn("Replicas will reply before a quorum has confirmed this version's outcomes."
+                text.note("Replicas will reply before a quorum has confirmed this version's outcomes."
                         + " If the jar is not deterministic, acknowledged writes can be contradicted or lost.");
             }
             if (change.previousVersion() > 0) {
-                text.warn(ReviewText.UNTRIED);
+                text.note(ReviewText.UNTRIED);
             }
-            text.warn("An activation cannot be undone. Give your replica the jar before you approve,"
+            text.note("An activation cannot be undone. Give your replica the jar before you approve,"
                     + " or it will halt until it has it.");
         }
         String previous = "version " + change.previousVersion();
@@ -358,10 +358,12 @@ final class ProposalReview {
                 "Set the disabled services",
                 known ? disabled : UNKNOWN,
                 change.disabled().stream().map(BuiltInService::serviceName).toList());
-        warnIfReached(change.limitBytes(), before.path("stateBytes"));
+        boolean isNewLimit = change.limitBytes() != before.path("limitBytes").asLong();
+        StallRisks.ofSizeLimit(change.limitBytes(), before.path("stateBytes").asLong())
+                .forEach(risk -> text.riskIf(isNewLimit, risk));
         if (!change.disabled().contains(BuiltInService.GUEST)
                 && (!known || disabled.contains(BuiltInService.GUEST.serviceName()))) {
-            text.warn("The guest service will be enabled" + (known ? "" : ", if it is not already")
+            text.note("The guest service will be enabled" + (known ? "" : ", if it is not already")
                     + ". Client 0 may create guests, and remove those of any client.");
         }
     }
@@ -371,7 +373,7 @@ final class ProposalReview {
         text.value("recovery", schedule(policy.periodSeconds(), policy.keyLifetimeSeconds()));
         for (ReplicaInfo replica : after.replicas()) {
             if (policy.isEnabled() && policy.agent(replica.id()).isEmpty()) {
-                text.warn("Replica " + replica.id() + " has no recovery agent, so "
+                text.note("Replica " + replica.id() + " has no recovery agent, so "
                         + (policy.keyLifetimeSeconds() > 0
                                 ? "clients ignore its replies."
                                 : "its key is not renewed."));
@@ -387,28 +389,28 @@ final class ProposalReview {
         text.value("key", client.key());
         if (client.rights().equals(Rights.OBSERVER)) {
             text.value("access", "copies the whole ledger, as an observer");
-            text.warn("An observer reads every operation of every client, including past ones.");
+            text.note("An observer reads every operation of every client, including past ones.");
             return;
         }
         text.access(client.rights());
-        text.warnIfRestricted(client.rights());
+        text.noteIfRestricted(client.rights());
     }
 
-    private void warnIfReached(long limitBytes, JsonNode usedBytes) {
+    private void noteIfReached(long limitBytes, JsonNode usedBytes) {
         if (limitBytes > 0 && usedBytes.asLong() >= limitBytes) {
-            text.warn(size(usedBytes.asLong()) + " are already in use, so writes that add data will fail.");
+            text.note(size(usedBytes.asLong()) + " are already in use, so writes that add data will fail.");
         }
     }
 
     private String quota(long bytes) {
         if (bytes == 0) {
-            text.warn("A client that writes without a quota can fill the disks of all organizations.");
+            text.note("A client that writes without a quota can fill the disks of all organizations.");
         }
         return size(bytes);
     }
 
     private PublicKey newKey(PublicKey key) {
-        text.warn("Anyone can put a key into a proposal. Confirm each new key with its owner over a separate channel.");
+        text.note("Anyone can put a key into a proposal. Confirm each new key with its owner over a separate channel.");
         return key;
     }
 

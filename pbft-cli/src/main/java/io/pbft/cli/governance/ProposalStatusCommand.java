@@ -52,8 +52,9 @@ public final class ProposalStatusCommand implements Callable<Integer> {
                 out.println(describe(status));
             }
             if (status == ProposalStatus.OPEN) {
-                CancellationReview.warnOnline(
-                        admin, proposal, spec.commandLine().getErr());
+                CancellationReview.cancelledBy(admin, proposal)
+                        .map(CancellationReview::effect)
+                        .ifPresent(effect -> spec.commandLine().getErr().println("Note: " + effect));
             }
         }
         return Exit.OK;

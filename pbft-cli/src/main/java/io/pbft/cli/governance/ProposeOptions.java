@@ -137,7 +137,7 @@ public final class ProposeOptions {
             printReview(proposal, cluster, own().lastConfig());
             spec.commandLine()
                     .getErr()
-                    .println("Warning: The cluster does not respond, so the proposal builds on era "
+                    .println("Note: The cluster does not respond, so the proposal builds on era "
                             + cluster.era().number()
                             + ", the newest known here. Submitting it needs a working quorum.");
             return proposal;
@@ -149,7 +149,15 @@ public final class ProposeOptions {
             Proposal proposal = propose(admin, builder);
             ClusterConfig cluster = admin.activeEra();
             printReview(proposal, cluster, new OnlineReview(admin, cluster, own()).currentConfig(proposal));
-            CancellationReview.warnOnline(admin, proposal, spec.commandLine().getErr());
+            CancellationReview.cancelledBy(admin, proposal)
+                    .map(CancellationReview::effect)
+                    .ifPresent(effect -> {
+                        if (CancellationReview.onlyCancels(proposal, cluster)) {
+                            spec.commandLine().getErr().println("Note: " + effect);
+                        } else {
+                            risks.confirm(List.of(effect));
+                        }
+                    });
             own().confirmLedgerGaps(cluster, proposal, risks, spec.commandLine().getErr());
             return proposal;
         }
@@ -208,6 +216,7 @@ public final class ProposeOptions {
                 Approval approval = key.approve(
                         Signable.of(proposal, admin.config(), own()),
                         own(),
+                        risks,
                         spec.commandLine().getErr());
                 admin.submit(proposal, List.of(approval));
             }

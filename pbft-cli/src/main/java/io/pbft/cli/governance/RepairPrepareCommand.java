@@ -117,7 +117,7 @@ final class RepairPrepareCommand implements Callable<Integer> {
         if (file == null) {
             if (at.isEmpty()) {
                 LocalReplica.awaitCheckpoints(local::read, LocalReplica.CHECKPOINT_WAIT)
-                        .forEach(problem -> spec.commandLine().getErr().println("pbft: warning: " + problem));
+                        .forEach(problem -> spec.commandLine().getErr().println("pbft: note: " + problem));
                 replicas = local.read();
                 evidence = collect(replicas, given, latest.cluster());
             }
@@ -127,9 +127,8 @@ final class RepairPrepareCommand implements Callable<Integer> {
         new RepairReview(file, histories(replicas)).printAndCheck(out);
         if (evidence.needsEveryMember(file.repair())
                 && !evidence.absentMembers().isEmpty()) {
-            out.println(
-                    "Warning: The replicas " + evidence.absentMembers() + " are offline or rejoining. If one of them"
-                            + " cannot apply the repair with its journal intact, prepare it again with --allow-loss.");
+            out.println("Note: The replicas " + evidence.absentMembers() + " are offline or rejoining. If one of them"
+                    + " cannot apply the repair with its journal intact, prepare it again with --allow-loss.");
         }
         if (given.isPresent() && earlierFile.isEmpty()) {
             try {

@@ -55,7 +55,7 @@ final class RepairReview {
         text.value("survives", "every batch up to sequence number " + (repair.firstDroppedSeq() - 1));
         text.value("suspends", repair.service().isEmpty() ? "no service" : "the service " + repair.service());
         text.value("resumes", "after sequence number " + repair.resumeSeq());
-        text.warn(
+        text.note(
                 repair.service().isEmpty()
                         ? "No service is suspended, so the cluster may stop again until you install a corrected"
                                 + " build. Keep the current build until the cluster has resumed."
@@ -70,21 +70,21 @@ final class RepairReview {
             replica.acceptance().problem(file).ifPresent(problem -> text.risk(refusal + problem + "."));
             replica.loss(file).ifPresent(loss -> text.risk(onLoss + loss + "."));
             if (replica.acceptance().needsEveryMember(repair)) {
-                text.warn("Every replica must apply this repair, because any of them"
+                text.note("Every replica must apply this repair, because any of them"
                         + " may have acknowledged a dropped batch.");
             }
             if (replica.repeatsChangedBatch(repair)) {
-                text.warn("A surviving batch had a different outcome when it was executed again. If that happens in the"
+                text.note("A surviving batch had a different outcome when it was executed again. If that happens in the"
                         + " repair, it completes only with permission to lose acknowledged results.");
             }
             repair.kept().ifPresent(kept -> compare(kept, replica));
         }
         if (repair.kept().isPresent()) {
-            text.warn("If replicas were restarted after their states diverged, the kept state may contradict earlier"
+            text.note("If replicas were restarted after their states diverged, the kept state may contradict earlier"
                     + " replies in ways that this review cannot list.");
         }
         if (isUnverified()) {
-            text.warn("The kept state is unverified, because no replica in this directory has a checkpoint to"
+            text.note("The kept state is unverified, because no replica in this directory has a checkpoint to"
                     + " compare it with. It could contain any change, also to the charter.");
         }
     }
@@ -236,7 +236,7 @@ final class RepairReview {
         Optional<List<RepairFile.KeptEntry>> entries = replica.entries(vote.orElseThrow(), file.base());
         entries.ifPresent(this::compareEntries);
         if (entries.isEmpty() || !replica.cluster().parameters().hasLedger()) {
-            text.warn("Replica " + replica.id()
+            text.note("Replica " + replica.id()
                     + " has no ledger of this state, so only the results that it still caches are compared.");
         }
     }
@@ -260,7 +260,7 @@ final class RepairReview {
                 "key",
                 ReviewText.quote(key) + " is " + describeValue(kept, key) + " instead of " + describeValue(own, key));
         if (repair.service().isEmpty() || !key.startsWith(Service.prefix(repair.service()))) {
-            text.warn("The kept state differs outside the suspended service. Only a bundle or timer that calls"
+            text.note("The kept state differs outside the suspended service. Only a bundle or timer that calls"
                     + " the service can cause that.");
         }
     }
@@ -280,7 +280,7 @@ final class RepairReview {
             ByteBuffer fields = SystemEntry.REPLY.suffix(key).asReadOnlyBuffer();
             text.value("cached result", describe(fields.getInt(), fields.getLong(), fields.getLong()));
         } else if (SystemEntry.EVENT_BLOCK.matches(key) || SystemEntry.EVICTED_EVENTS.matches(key)) {
-            text.warn(
+            text.note(
                     "The kept state has different events, so a watcher may have received events that no longer exist.");
         } else if ((SystemEntry.QUOTA.matches(key) || SystemEntry.NEXT_TIMER.matches(key))
                 && kept.map(Bytes::size).equals(own.map(Bytes::size))) {
@@ -329,7 +329,7 @@ final class RepairReview {
 
     private void refuse(String problem) {
         String reason = problem + ". Keep the state of a different replica";
-        text.warn("The repair must not be used, because " + reason + ".");
+        text.risk("The repair must not be used, because " + reason + ".");
         obstacle = Optional.of(reason);
     }
 }

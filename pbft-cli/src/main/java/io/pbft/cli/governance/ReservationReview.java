@@ -64,7 +64,7 @@ public record ReservationReview(ClusterConfig cluster, JsonNode lastConfig) {
         Optional<String> identity = identities().map(all -> all.of(name));
         text.value("identity", identity.orElse(UNKNOWN));
         if (identity.isPresent() && !identity.get().equals(name)) {
-            text.warn(
+            text.note(
                     "Services will see " + name + " as " + identity.get() + ", because an earlier member had this name."
                             + " Only a later 'pbft org restore-identity' hands over that member's assets.");
         }
@@ -85,7 +85,7 @@ public record ReservationReview(ClusterConfig cluster, JsonNode lastConfig) {
                 "leaves",
                 "all that services record for " + before.orElse("its present identity") + " without a member");
         text.value("omits", "the earlier member's clients, keys, grant, quotas and ledger budget");
-        text.warn("Nothing proves that the present " + name + " is the earlier member with the identity "
+        text.note("Nothing proves that the present " + name + " is the earlier member with the identity "
                 + restore.identity()
                 + ", or that it was not expelled on purpose. Confirm both over a separate channel.");
         for (JsonNode client : lastConfig.path("registered")) {
@@ -97,7 +97,7 @@ public record ReservationReview(ClusterConfig cluster, JsonNode lastConfig) {
         }
         identities()
                 .flatMap(all -> all.obstacle(cluster.charter(), restore))
-                .ifPresent(reason -> text.warn("As of the last 'pbft config', the proposal is invalid, because "
+                .ifPresent(reason -> text.note("As of the last 'pbft config', the proposal is invalid, because "
                         + reason + ". Do not rely on that, because identities can change until it expires."));
     }
 }

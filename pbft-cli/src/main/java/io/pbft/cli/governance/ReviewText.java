@@ -27,7 +27,6 @@ import java.util.Locale;
 import java.util.Optional;
 import java.util.Set;
 import java.util.stream.Collectors;
-import java.util.stream.Stream;
 
 /** Collects the description that a reviewer reads. It prints only ASCII, so no value can hide or imitate other text. */
 final class ReviewText {
@@ -36,7 +35,7 @@ final class ReviewText {
                     + " try --json' on a new backup, and pass its output to 'pbft proposal show --trial'.";
 
     private final List<String> lines = new ArrayList<>();
-    private final Set<String> warnings = new LinkedHashSet<>();
+    private final Set<String> notes = new LinkedHashSet<>();
     private final List<JarVersion> jars = new ArrayList<>();
     private final Set<String> risks = new LinkedHashSet<>();
     private String digestHex = "";
@@ -81,31 +80,35 @@ final class ReviewText {
         rights.prefixes().forEach(prefix -> value("prefix", quote(prefix)));
     }
 
-    void warnIfRestricted(Rights rights) {
+    void noteIfRestricted(Rights rights) {
         if (!rights.equals(Rights.ALL)) {
-            warn("A client's permissions restrict it in a custom service only if that service checks them.");
+            note("A client's permissions restrict it in a custom service only if that service checks them.");
         }
     }
 
-    void warn(String text) {
-        warnings.add("Warning: " + text);
+    /** States a usual consequence of an action. A note never stops a command. */
+    void note(String text) {
+        notes.add(text);
     }
 
     /** Warns about a probable mistake, which unlike the usual consequences of an action needs a confirmation. */
     void risk(String text) {
-        warn(text);
-        risks.add(escape(text));
+        risks.add(text);
+    }
+
+    void riskIf(boolean isProbableMistake, String text) {
+        (isProbableMistake ? risks : notes).add(text);
     }
 
     List<String> risks() {
-        return List.copyOf(risks);
+        return risks.stream().map(ReviewText::escape).toList();
     }
 
-    /** Adds a jar's digest in the form of sha256sum, and warns about its power. */
+    /** Adds a jar's digest in the form of sha256sum, and a note on its power. */
     void jar(JarVersion jar) {
         jars.add(jar);
         value("sha256", jar.digest().toHex());
-        warn("A jar runs with all privileges of every replica. Build it from source that you have"
+        note("A jar runs with all privileges of every replica. Build it from source that you have"
                 + " reviewed, and compare the output of sha256sum.");
     }
 
@@ -121,7 +124,7 @@ final class ReviewText {
                 throw CliException.failed("cannot review " + file + ", because the document names no jar with its"
                         + " digest and version. Obtain the right jar before you approve");
             }
-            JarScan.warnings(file, featureLevel).forEach(warning -> warn(file.getFileName() + ": " + warning));
+            JarScan.warnings(file, featureLevel).forEach(warning -> note(file.getFileName() + ": " + warning));
         }
         return this;
     }
@@ -145,9 +148,9 @@ final class ReviewText {
                     + " document names. Run 'pbft service try --json' with that jar");
         }
         if (!trial.path("clusterId").asText().equals(clusterHex)) {
-            warn("The trial did not use the data of this cluster.");
+            note("The trial did not use the data of this cluster.");
         } else if (jars.size() == 1 && trial.at("/services/0/indexes").isArray()) {
-            warnings.remove("Warning: " + UNTRIED);
+            notes.remove(UNTRIED);
         }
         line("Trial at sequence number " + trial.path("seq").asLong());
         value("cluster", trial.path("clusterId").asText());
@@ -155,7 +158,7 @@ final class ReviewText {
                 .forEach(index -> value("index", index.path("summary").asText()));
         trial.path("faults")
                 .forEach(fault ->
-                        warn("The trial failed: " + fault.path("message").asText()));
+                        note("The trial failed: " + fault.path("message").asText()));
         return this;
     }
 
@@ -172,7 +175,7 @@ final class ReviewText {
         }
     }
 
-    /** States who can decide and how many faults the cluster tolerates, and warns about a risky distribution of power. */
+    /** States who can decide and how many faults the cluster tolerates, and notes a risky distribution of power. */
     void outcome(EraConfig config) {
         Charter charter = config.charter();
         int count = charter.organizations().size();
@@ -180,11 +183,13 @@ final class ReviewText {
         line("Result");
         value("approvals", charter.threshold() + " of " + count + ": " + names(charter));
         value("replicas", quorum.replicas() + ", of which f = " + quorum.faulty() + " may be faulty");
-        StallRisks.of(config).forEach(this::warn);
+        StallRisks.of(config).forEach(this::note);
     }
 
     void print(PrintWriter out) {
-        Stream.concat(lines.stream(), warnings.stream()).forEach(line -> out.println(escape(line)));
+        lines.forEach(line -> out.println(escape(line)));
+        notes.stream().filter(note -> !risks.contains(note)).forEach(note -> out.println("Note: " + escape(note)));
+        risks().forEach(risk -> out.println("Warning: " + risk));
         out.flush();
     }
 

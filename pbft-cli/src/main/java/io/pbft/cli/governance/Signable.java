@@ -1,6 +1,7 @@
 package io.pbft.cli.governance;
 
 import com.fasterxml.jackson.databind.JsonNode;
+import io.pbft.cli.support.RiskOptions;
 import io.pbft.crypto.Bytes;
 import io.pbft.crypto.Ed25519;
 import io.pbft.crypto.PublicKey;
@@ -88,7 +89,7 @@ record Signable(
         Optional<String> unverified =
                 genesis.era().predecessor().map(old -> "its initial state is unverified. " + SuccessorOptions.ADVICE);
         ReviewText review = describe(genesis);
-        unverified.ifPresent(reason -> review.warn("This review is incomplete, because " + reason + "."));
+        unverified.ifPresent(reason -> review.risk("This review is incomplete, because " + reason + "."));
         return of(genesis, own, review, unverified);
     }
 
@@ -130,13 +131,13 @@ record Signable(
             text.jar(jar);
         }
         if (!Feature.LAYER_CHECKS.isInitialIn(genesis.clusterId())) {
-            text.warn("The cluster ID is that of release 0.4.0, so bundles and timers can call disabled services."
+            text.note("The cluster ID is that of release 0.4.0, so bundles and timers can call disabled services."
                     + " Build the genesis with this release, or activate " + LayerChecks.SERVICE + "="
                     + LayerChecks.CHECKED_VERSION + " later.");
         }
         int level = FeatureLevel.initial(genesis.clusterId());
         if (Stream.of(Feature.values()).anyMatch(feature -> feature.release().generation() > level)) {
-            text.warn("The cluster ID is that of an earlier release, so the newest features may be inactive."
+            text.note("The cluster ID is that of an earlier release, so the newest features may be inactive."
                     + " Build the genesis with this release, or activate " + FeatureLevel.SERVICE + "="
                     + FeatureLevel.NEWEST + " later.");
         }
@@ -179,7 +180,7 @@ record Signable(
         }
         Optional<String> reusedKey = new ReservationReview(cluster, lastConfig).reusedKeyProblem(proposal);
         reusedKey.ifPresent(problem ->
-                review.warn("Unless it was already executed, the proposal will fail, because " + problem + "."));
+                review.risk("Unless it was already executed, the proposal will fail, because " + problem + "."));
         byte[] payload = proposal.signingPayload();
         List<PublicKey> signers = cluster.charter().organizations().stream()
                 .map(Organization::approvalKey)
@@ -206,12 +207,13 @@ record Signable(
         return proposal.hasValidKeys(new Ed25519()) ? Optional.empty() : Optional.of("it contains an invalid key");
     }
 
-    /** Prints the review, and returns the payload if it may be signed. */
-    byte[] reviewedPayload(PrintWriter err) {
+    /** Prints the review, and returns the payload if it may be signed and its risks are accepted. */
+    byte[] reviewedPayload(RiskOptions risks, PrintWriter err) {
         review.print(err);
         obstacle.ifPresent(reason -> {
             throw CliException.failed("cannot sign this file, because " + reason);
         });
+        risks.confirmReviewed(review.risks());
         return payload.toByteArray();
     }
 

@@ -21,6 +21,7 @@ public final class StallRisks {
 
     private static final int ANY = Integer.MAX_VALUE;
     private static final int RECOVERY_SLOT_SECONDS_MIN = 60;
+    private static final long SIZE_LIMIT_MIN = 1 << 20;
     private static final String NO_RETURN =
             " A stalled cluster cannot order a correction, and may have to be restored from a backup.";
     private static final String SLOW_FAILOVER =
@@ -111,6 +112,16 @@ public final class StallRisks {
             warnings.add("If recoveries stall for the key lifetime, all clients stop. Administration still works.");
         }
         return warnings;
+    }
+
+    /** @param stateBytes 0 if the size is unknown, because replicas measure it only under a limit */
+    public static List<String> ofSizeLimit(long limitBytes, long stateBytes) {
+        if (limitBytes == 0 || (limitBytes > stateBytes && limitBytes >= SIZE_LIMIT_MIN)) {
+            return List.of();
+        }
+        return List.of("With a limit of " + limitBytes + " bytes, writes that add data will "
+                + (limitBytes > stateBytes ? "soon fail" : "fail, because " + stateBytes + " bytes are already in use")
+                + ". Check the unit, as in 20GiB.");
     }
 
     /** Returns the warnings that a change adds, so that an accepted risk does not block unrelated changes. */

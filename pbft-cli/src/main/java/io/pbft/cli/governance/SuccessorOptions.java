@@ -115,7 +115,7 @@ final class SuccessorOptions {
                         "parameter", ParameterValues.names().get(i) + " changes from " + before[i] + " to " + after[i]);
             }
         }
-        text.warn("Everything after the backup is undone, including revocations and expulsions. Stop the old"
+        text.note("Everything after the backup is undone, including revocations and expulsions. Stop the old"
                 + " replicas for good, and approve only one successor.");
         state.warnings().forEach(text::risk);
         if (state.coverage().isUpToDate()) {
@@ -132,9 +132,9 @@ final class SuccessorOptions {
         state.inheritance()
                 .droppedProposal()
                 .ifPresent(digest ->
-                        text.warn("The accepted proposal " + digest.toHex() + " was still waiting, and is dropped."));
+                        text.risk("The accepted proposal " + digest.toHex() + " was still waiting, and is dropped."));
         if (old.recovery().isEnabled()) {
-            text.warn("Proactive recovery is disabled until a proposal enables it with new recovery keys.");
+            text.note("Proactive recovery is disabled until a proposal enables it with new recovery keys.");
         }
         if (built.plus(CLOCK_SKEW_MAX).isBefore(taken)) {
             text.risk("The genesis is dated before its backup, so the successor may reuse sequence numbers and etcd"

@@ -98,7 +98,7 @@ final class LedgerVerifyCommand implements Callable<Integer> {
         if (skipped > 0) {
             spec.commandLine()
                     .getErr()
-                    .println("pbft: warning: an earlier audit used --from-entry " + skipped
+                    .println("pbft: note: an earlier audit used --from-entry " + skipped
                             + ", so the saved head includes entries that were never checked.");
         }
         LedgerVerifier.Start start = new LedgerVerifier.Start(

@@ -61,7 +61,7 @@ public final class PredecessorOptions {
             BackupCheck.addBatchesToJson(fields, "omitted", old.recovered().omitted());
             if (!old.recovered().omitted().isEmpty()) {
                 report.lines()
-                        .add("Warning: the founders left out "
+                        .add("Note: the founders left out "
                                 + RecoveredBatches.describe(old.recovered().omitted())
                                 + ", which the old journals held.");
             }
@@ -151,7 +151,7 @@ public final class PredecessorOptions {
                 .add(
                         later == 0
                                 ? "This copy of the old ledger has no certified entries after the backup."
-                                : "Warning: the old ledger has " + countEntries(later)
+                                : "Note: the old ledger has " + countEntries(later)
                                         + " after the backup, whose effects the successor lacks.");
     }
 

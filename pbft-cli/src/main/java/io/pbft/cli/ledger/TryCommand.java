@@ -164,7 +164,7 @@ public final class TryCommand implements Callable<Integer> {
                     new JournalReplay(plan, options, spec.commandLine().getErr());
             ReplayBackup.EntrySource entries = sink -> BackupFile.readEntries(in, header, (count, bytes) -> {}, sink);
             ReplayBackup.write(sink -> replay.run(entries, state, sink), state, plan.lastSeq(), ReplayBackup.NO_EDIT);
-            replay.printWarnings();
+            replay.printNotes();
             found.set(plan);
         });
         JournalPlan plan = Objects.requireNonNull(found.get());

@@ -35,7 +35,7 @@ public final class LedgerGapWarning {
             LedgerStatus ledger =
                     seen.news() == null ? null : seen.news().status().ledger();
             if (!leaving.contains(seen.id()) && (ledger == null || ledger.hasGaps())) {
-                err.println("Warning: replica " + seen.id()
+                err.println("Note: replica " + seen.id()
                         + (ledger == null ? " does not report its ledger" : " lacks " + ledger.describeGaps())
                         + ". Keep the data directory of " + members + " until 'pbft doctor' reports no gaps.");
             } else if (!leaving.contains(seen.id())) {

@@ -423,7 +423,7 @@ public final class UpCommand implements Callable<Integer> {
             consortium.get().registerClients(cluster);
             advice = consortium.get().instructions(cluster);
             if (!consortium.get().genesis().era().genesisJars().containsAll(services.firstVersions())) {
-                advice += "\nWarning: The cluster was founded with different jars than --service names. A changed jar"
+                advice += "\nNote: The cluster was founded with different jars than --service names. A changed jar"
                         + " runs only after its activation as a new version, or in a new --dir.";
             }
         }

@@ -85,7 +85,7 @@ public final class NewProjectCommand implements Callable<Integer> {
         }
         PrintWriter err = spec.commandLine().getErr();
         if (!files.containsKey(library)) {
-            err.println("Warning: This program does not run from pbft.jar. Copy that file to " + library + ".");
+            err.println("Note: This program does not run from pbft.jar. Copy that file to " + library + ".");
         }
         err.println("Created the service " + name + " in " + root + ". To test it and run it on four replicas:");
         err.println("  mvn -f " + root.resolve("pom.xml") + " verify");

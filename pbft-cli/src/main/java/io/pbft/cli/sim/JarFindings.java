@@ -21,7 +21,7 @@ record JarFindings(Optional<String> jvmDifference, List<String> handlerFaults, L
 
     /** Warnings go to standard error, so that the command that repeats a passed run remains the last line of the output. */
     void print(PrintWriter out, PrintWriter err) {
-        warnings.forEach(warning -> err.println(TerminalText.escapeLine("Warning: " + warning)));
+        warnings.forEach(warning -> err.println(TerminalText.escapeLine("Note: " + warning)));
         err.flush();
         jvmDifference.ifPresent(difference -> out.println(TerminalText.escapeLine("Fault: " + difference)));
         handlerFaults.forEach(fault -> out.println(TerminalText.escapeLine("Fault: " + fault)));

@@ -200,7 +200,7 @@ public final class SimCommand implements Callable<Integer> {
 
     private void warn(String warning) {
         PrintWriter err = spec.commandLine().getErr();
-        err.println(TerminalText.escapeLine("Warning: " + warning));
+        err.println(TerminalText.escapeLine("Note: " + warning));
         err.flush();
     }
 

@@ -16,6 +16,9 @@ import picocli.CommandLine.Model.OptionSpec;
  * options take precedence.
  */
 public final class EnvironmentDefaults implements IDefaultValueProvider {
+    /** The fallback value for a flag that has a variable. Without it, picocli would invert the variable's value. */
+    public static final String FLAG_VALUE = "true";
+
     private static final Set<String> SUPPORTED_OPTIONS =
             Set.of("--dir", "--id", "--client", "--timeout", "--listen", "--admin", "--pack", "--log-format");
 
@@ -32,6 +35,10 @@ public final class EnvironmentDefaults implements IDefaultValueProvider {
             boolean jars =
                     service.isMultiValue() && List.of(service.auxiliaryTypes()).contains(Path.class);
             return jars ? variable("PBFT_SERVICE") : null;
+        }
+        if (argument instanceof OptionSpec flag && flag.longestName().equals("--strict")) {
+            String value = variable("PBFT_STRICT");
+            return value == null || value.equals("0") || value.equalsIgnoreCase("false") ? null : FLAG_VALUE;
         }
         if (!(argument instanceof OptionSpec option) || !SUPPORTED_OPTIONS.contains(option.longestName())) {
             return null;

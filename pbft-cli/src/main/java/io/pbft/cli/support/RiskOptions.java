@@ -16,7 +16,8 @@ import picocli.CommandLine.Spec;
 
 /**
  * Decides whether a command continues although it could lose data, stop the cluster or widen access. Without a terminal
- * the default is only a warning, because scripts for earlier releases must keep working.
+ * the default is only a warning, because scripts for earlier releases must keep working. A message that never stops a
+ * command is a note. {@code RiskGuardsTest} limits the classes that may print a warning.
  */
 public final class RiskOptions {
     private static final String REFUSAL =
@@ -27,6 +28,7 @@ public final class RiskOptions {
 
     @Option(
             names = "--strict",
+            fallbackValue = EnvironmentDefaults.FLAG_VALUE,
             description = "Fail if the command finds a risk to data, availability or access control (default:"
                     + " warn, and ask on a terminal).")
     private boolean strict;
@@ -42,8 +44,17 @@ public final class RiskOptions {
      */
     public void confirm(List<String> risks) {
         print(risks);
-        if (!risks.isEmpty()) {
-            confirmPrinted();
+        if (!risks.isEmpty() && !accepted && (strict || (mayAsk() && !isConfirmedByUser()))) {
+            throw CliException.failed(REFUSAL);
+        }
+    }
+
+    /** Works like {@link #confirm} without a prompt, for a command that has already printed its output. */
+    public void confirmOutput(List<String> risks) {
+        if (strict) {
+            confirm(risks);
+        } else {
+            print(risks);
         }
     }
 
@@ -59,13 +70,6 @@ public final class RiskOptions {
         PrintWriter err = spec.commandLine().getErr();
         risks.forEach(risk -> err.println("Warning: " + TerminalText.escapeLine(risk)));
         err.flush();
-    }
-
-    /** Works like {@link #confirm}, for a risk that the command has already printed. */
-    public void confirmPrinted() {
-        if (!accepted && (strict || (mayAsk() && !isConfirmedByUser()))) {
-            throw CliException.failed(REFUSAL);
-        }
     }
 
     /** Works like {@link #confirm}, but repeats the risks of a printed review only if they can stop the command. */
@@ -88,10 +92,6 @@ public final class RiskOptions {
                 ? Optional.empty()
                 : Optional.of("Anyone who can reach " + Addresses.format(address) + " can " + access
                         + " without authentication. Listen on 127.0.0.1, or restrict the port with a firewall.");
-    }
-
-    public boolean isStrict() {
-        return strict;
     }
 
     private boolean mayAsk() {

@@ -145,6 +145,22 @@ class SettingsCommandsTest {
 
     @Test
     @Tag("slow")
+    void limitThatStopsWritesIsARisk() {
+        create("init");
+        assertThat(run("limit 20 --strict").err()).contains("Check the unit", "Nothing was changed");
+        succeed("limit 2MiB --strict");
+        for (String key : List.of("a", "b", "c", "d", "e")) {
+            succeed("put", key, "x".repeat(250_000));
+        }
+        assertThat(run("limit 1MiB --strict").err()).contains("already in use", "Nothing was changed");
+        assertThat(settings().limitBytes()).isEqualTo(2 << 20);
+        succeed("limit 1MiB --strict --accept-risks");
+        succeed("limit 1MiB --strict");
+        succeed("limit none --strict");
+    }
+
+    @Test
+    @Tag("slow")
     void quotasForTheSameKeysAreARisk() {
         create("init");
         succeed("client add --strict --quota 1KiB --prefix a/b/");

@@ -155,6 +155,23 @@ class GrantCommandsTest {
         assertStrictCommandsRefuse("org threshold 4", "has a veto");
     }
 
+    @Test
+    void strictCommandsRefuseNewAccessToAllKeysAndATinyLimit() throws Exception {
+        String risk = "Warning: A client without a prefix can read, overwrite and delete";
+        assertStrictCommandsRefuse("client grant acme --service bank --quota 1GiB", risk);
+        assertStrictCommandsRefuse("client add --quota 1GiB --public-key " + ClusterDirectory.placeholderKey(), risk);
+        assertStrictCommandsRefuse("limit 20", "Check the unit");
+    }
+
+    @Test
+    void proposerLearnsOfAForeignPrefixWithoutASavedConfiguration() throws Exception {
+        String add = "client add --prefix own/ --quota 1KiB --public-key ";
+        vote(add + ClusterDirectory.placeholderKey());
+        Files.deleteIfExists(orgs.dir("cedar").resolve("last-config.json"));
+        assertThat(orgs.fail("cedar", add + ClusterDirectory.placeholderKey() + " --strict --propose", orgs.newMail()))
+                .contains("Warning: Through a new client, cedar can read, overwrite and delete data of acme");
+    }
+
     private static void assertStrictCommandsRefuse(String command, String risk) throws Exception {
         Path unwritten = orgs.newMail();
         assertThat(orgs.fail("acme", command + " --strict --propose", unwritten))
@@ -175,7 +192,7 @@ class GrantCommandsTest {
     @Test
     void servicesRestrictWritesReadsBundlesAndEvents() throws Exception {
         vote("client grant delta --service kv --service bank --quota 1KiB");
-        int id = Integer.parseInt(orgs.run("delta", "client add"));
+        int id = Integer.parseInt(orgs.run("delta", "client add --strict"));
         Bytes bank = Service.prefix("bank");
         Bytes put = new KvOperation.Put(Bytes.utf8("d"), Bytes.utf8("v")).encode();
         try (PbftClient client = PbftClient.connect(ClientConfig.fromDirectory(orgs.dir("delta"), id))) {

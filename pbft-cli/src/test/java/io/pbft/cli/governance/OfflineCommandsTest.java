@@ -302,6 +302,52 @@ class OfflineCommandsTest {
     }
 
     @Test
+    void strictBuildRefusesARiskyGenesis() throws Exception {
+        assertThat(orgs.fail("acme", "genesis build --strict --threshold 1", DESCRIPTORS))
+                .contains("can approve a change alone", "--accept-risks");
+        orgs.run("acme", "genesis build --strict --threshold 3", DESCRIPTORS);
+    }
+
+    @ParameterizedTest
+    @CsvSource({
+        "acme, a/, false",
+        "birch, a/, true",
+        "birch, a, true",
+        "birch, a/x, true",
+        "birch, b/, false",
+        "birch, assets#, false",
+        "birch, _, false",
+        "birch, payments#west#, true",
+        "birch, payments#east#, false"
+    })
+    void prefixOfADifferentOrganizationIsARiskUnlessItNamesASharedTable(String owner, String prefix, boolean isRisk) {
+        JsonNode last = Json.parse("""
+                {"registered": [{"node": "client-0", "owner": "acme"}, {"node": "client-1", "owner": "acme",
+                  "prefixes": ["a/", "assets#", "_", "payments#west#"]}]}""");
+        ClientRecord client = new ClientRecord(KEY, "", owner, new Rights(false, List.of(Bytes.utf8(prefix))));
+        assertThat(review(last, new Action.AddClient(client, 1)).contains("Warning"))
+                .isEqualTo(isRisk);
+    }
+
+    @Test
+    void accessToAllKeysIsARiskOnlyIfItIsNew() {
+        JsonNode last = Json.parse("""
+                {"registered": [], "grants": [{"organization": "acme", "services": ["kv"]}]}""");
+        assertThat(review(last, grantOfAllKeys("acme", "kv"))).doesNotContain("Warning");
+        assertThat(review(last, grantOfAllKeys("acme", "bank"))).contains("Warning: A client without a prefix");
+        assertThat(review(last, grantOfAllKeys("birch", "kv"))).contains("Warning: A client without a prefix");
+        ClientRecord before = new ClientRecord(KEY, "", "acme", Rights.ALL);
+        ClientRecord rotated = new ClientRecord(ClusterDirectory.placeholderKey(), "", "acme", Rights.ALL);
+        assertThat(review(last, new Action.UpdateClient(7, before, rotated)))
+                .contains("Note: A client without a prefix")
+                .doesNotContain("Warning");
+    }
+
+    private static Action grantOfAllKeys(String organization, String service) {
+        return new Action.SetGrant(new Grant(organization, List.of(service), Rights.ALL, 7, 8, 9));
+    }
+
+    @Test
     void proposalsNeedACharter() throws Exception {
         ClusterFixture.create(orgs.dir("single"), 1);
         assertThat(orgs.fail("single", "limit 1GiB --propose", orgs.newMail()))

@@ -339,7 +339,9 @@ class OrganizationsIT {
                 .contains("stop working if they use a release before 0.4.0", "client 0", "client 2")
                 .doesNotContain("client 3");
         assertThat(config("admin").has("charter")).isFalse();
-        orgs.run("admin", "org adopt --threshold 3 --confirm", descriptors);
+        assertThat(orgs.fail("admin", "org adopt --threshold 1 --strict --confirm", descriptors))
+                .contains("can approve a change alone", "--accept-risks");
+        orgs.run("admin", "org adopt --threshold 3 --strict --confirm", descriptors);
         for (String org : FOUNDERS) {
             Files.copy(dir.resolve("cluster.json"), orgs.dir(org).resolve("cluster.json"));
             assertThat(orgs.run(org, "config")).contains("a change needs 3 approvals");

@@ -105,9 +105,15 @@ class ProposalStatusTest {
         assertThat(orgs.run("birch", "proposal show", tune)).contains(warning, "expel delta", "may be outdated");
         assertThat(orgs.run("birch", "proposal show", expel)).doesNotContain(warning);
         assertThat(orgs.attempt("cedar", "proposal status", tune).err()).contains(warning);
-        assertThat(orgs.attempt("cedar", "member cancel --propose", orgs.newMail())
+        assertThat(orgs.fail("birch", "proposal approve --strict", tune)).contains(warning, "--accept-risks");
+        assertThat(orgs.fail("cedar", "params set statusIntervalMillis=251 --strict --propose", orgs.newMail()))
+                .contains(warning, "--accept-risks");
+        assertThat(orgs.fail("delta", "proposal submit --strict", tune, earlyApproval))
+                .contains(warning, "--accept-risks");
+        assertThat(orgs.attempt("cedar", "member cancel --strict --propose", orgs.newMail())
                         .err())
-                .contains(warning);
+                .contains(warning, "Wrote")
+                .doesNotContain("Warning");
         assertThat(orgs.attempt("delta", "proposal submit", tune, earlyApproval).err())
                 .contains(warning);
 

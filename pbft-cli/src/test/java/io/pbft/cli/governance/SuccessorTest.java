@@ -277,7 +277,7 @@ class SuccessorTest {
         Path oldLedger = old.resolve("acme/replica-0/ledger");
         assertThat(audit("verify", oldLedger).out())
                 .contains("The ledger is valid", "from the journals that this copy does not certify")
-                .doesNotContain("Warning");
+                .doesNotContain("Note:");
         assertThat(audit("replay", oldLedger, "--predecessor-backup", backup).out())
                 .contains("All outcomes match");
     }
@@ -304,7 +304,7 @@ class SuccessorTest {
         orgs.run("acme1", "backup --id 0", orgs.newMail());
         stop();
         assertThat(audit("verify", old.resolve("acme/replica-0/ledger")).out())
-                .contains("Warning: the founders left out 11 operations at sequence numbers 1729 to 1739");
+                .contains("Note: the founders left out 11 operations at sequence numbers 1729 to 1739");
     }
 
     @Test

@@ -100,7 +100,7 @@ class JarLifecycleTest {
                                 "--propose",
                                 temp.resolve("native.proposal"))
                         .err())
-                .contains("Warning: native.jar: libfast.so: native code");
+                .contains("Note: native.jar: libfast.so: native code");
 
         Path proposal = propose("service", "activate", second, "--no-confirm-outcomes", "--min-steps=65536");
         assertThat(run("proposal", "show", "--dir", temp.resolve("b"), proposal))

@@ -35,7 +35,7 @@ class PinnedJarIT {
         }
         try (PbftProcess up = PbftProcess.start(command)) {
             up.awaitErr(line -> line.contains("4 replicas are up"));
-            assertThat(up.err()).contains("Warning: echo-1.jar: ");
+            assertThat(up.err()).contains("Note: echo-1.jar: ");
             try (PbftClient client = PbftClient.connect(ClientConfig.fromDirectory(dir, 0))) {
                 assertThat(client.call(TestJars.CALL).result().toUtf8()).isEqualTo("one");
                 CommandRun activation =

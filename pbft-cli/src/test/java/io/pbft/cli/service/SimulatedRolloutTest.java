@@ -84,7 +84,7 @@ public class SimulatedRolloutTest {
         CommandRun run = CommandRun.of("sim", "--service", temp, "--ops", 4);
 
         assertThat(run.exit()).as(run.out() + run.err()).isZero();
-        assertThat(run.err()).contains("Warning: echo-1.jar: ", "ReadsTheEnvironment.name(", "System.getenv");
+        assertThat(run.err()).contains("Note: echo-1.jar: ", "ReadsTheEnvironment.name(", "System.getenv");
     }
 
     @Test

@@ -6,10 +6,14 @@ import io.pbft.cli.Main;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.List;
 import java.util.Map;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 import picocli.CommandLine;
+import picocli.CommandLine.ParseResult;
 
 class EnvironmentDefaultsTest {
     private static final CommandLine PBFT = Main.commandLine();
@@ -33,6 +37,29 @@ class EnvironmentDefaultsTest {
         String file = Files.createFile(temp.resolve("key.pem")).toString();
         assertThat(admin("replica", Map.of("PBFT_ADMIN", file))).isNull();
         assertThat(admin("config", Map.of("PBFT_ADMIN", file))).isEqualTo(file);
+    }
+
+    @ParameterizedTest
+    @CsvSource({
+        "1, --verbose, true",
+        "true, --verbose, true",
+        "1, --strict, true",
+        "1, --strict=false, false",
+        "0, --verbose, false",
+        "false, --verbose, false",
+        "'', --verbose, false",
+        "0, --strict, true"
+    })
+    void strictOptionTakesPrecedenceOverItsVariable(String variable, String option, boolean expected) {
+        for (String line : List.of("init --dir D", "doctor --dir D", "import-zookeeper P --dir D", "limit 1 --dir D")) {
+            String[] words = (line + " " + option).split(" ", -1);
+            ParseResult parsed = Main.commandLine(words)
+                    .setDefaultValueProvider(new EnvironmentDefaults(Map.of("PBFT_STRICT", variable)::get))
+                    .parseArgs(words);
+            boolean strict =
+                    parsed.subcommand().commandSpec().findOption("--strict").getValue();
+            assertThat(strict).as(line).isEqualTo(expected);
+        }
     }
 
     private static String admin(String command, Map<String, String> variables) {
