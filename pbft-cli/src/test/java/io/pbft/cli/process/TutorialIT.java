@@ -45,15 +45,16 @@ class TutorialIT {
     /** Matches a shell block and, if one follows directly, the text block with its expected output. */
     private static final Pattern STEP = Pattern.compile("```sh\\n([^`]*)```(?:\\s*```text\\n([^`]*)```)?");
 
-    /** Matches the definition of a shell function, on one line or on several. */
-    private static final Pattern FUNCTION = Pattern.compile("(?ms)^\\w+\\(\\) \\{( [^\\n]*|\\n.*?^)}\\n");
+    /** Matches the definition of a shell function, on one line or on several, or of an environment variable. */
+    private static final Pattern FUNCTION =
+            Pattern.compile("(?ms)^\\w+\\(\\) \\{( [^\\n]*|\\n.*?^)}\\n|^export [^\\n]*\\n");
 
     private static final Pattern DIRECTORY = Pattern.compile("--dir (\\S+)");
 
     private final List<PbftProcess> servers = new ArrayList<>();
     private final Map<String, PbftProcess> serverByDirectory = new HashMap<>();
 
-    /** The functions that earlier blocks defined. Each block runs in a new shell. */
+    /** The functions and variables that earlier blocks defined. Each block runs in a new shell. */
     private final StringBuilder functions = new StringBuilder();
 
     @AfterEach
