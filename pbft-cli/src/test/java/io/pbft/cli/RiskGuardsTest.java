@@ -103,6 +103,19 @@ class RiskGuardsTest {
         assertThat(run.exit()).as(run.err()).isZero();
         ClusterConfig cluster = new ClusterDirectory(temp.resolve("cluster")).readNewestConfig();
         assertThat(ClusterIds.disabledServices(cluster.clusterId())).hasSize(disabled);
+        assertThat(run.err().contains("guest service is enabled")).isEqualTo(disabled == 0);
+    }
+
+    @Test
+    void pruningThatReliesOnlyOnAReplicaIsARisk() throws IOException {
+        Path own = Files.createDirectories(temp.resolve("replica-0/ledger"));
+        Path peer = Files.createDirectories(temp.resolve("replica-1/ledger"));
+        Files.createDirectories(temp.resolve("replica-1/journal"));
+        Path archive = Files.createDirectories(temp.resolve("archive"));
+        String prune = "ledger prune " + own + " --before 5000 --strict --copy " + peer;
+
+        assertThat(run(prune).err()).contains("last complete ledger", "--accept-risks");
+        assertThat(run(prune + " --copy " + archive).err()).doesNotContain("last complete ledger");
     }
 
     @Test

@@ -92,6 +92,12 @@ public final class ImportZookeeperCommand implements Callable<Integer> {
                 + Phrases.pluralize(tree.droppedEphemerals(), "ephemeral node") + ".");
         out.println("Start the new cluster with: pbft up --dir " + directory.path());
         out.flush();
+        if (planned.disabledServices().isEmpty()) {
+            spec.commandLine()
+                    .getErr()
+                    .println("Note: The experimental guest service is enabled. Unless you need it, start the cluster"
+                            + " and run: pbft service disable --dir " + directory.path() + " guest");
+        }
         return Exit.OK;
     }
 

@@ -1,6 +1,7 @@
 package io.pbft.cli.ledger;
 
 import io.pbft.audit.ledger.LedgerPruner;
+import io.pbft.cli.support.RiskOptions;
 import io.pbft.crypto.Ed25519;
 import io.pbft.protocol.ClusterConfig;
 import io.pbft.protocol.ConfigException;
@@ -12,6 +13,7 @@ import io.pbft.support.text.Json;
 import io.pbft.support.text.Phrases;
 import io.pbft.support.text.ProgressReporter;
 import io.pbft.support.text.TerminalText;
+import java.io.File;
 import java.io.IOException;
 import java.io.PrintWriter;
 import java.nio.file.Files;
@@ -20,6 +22,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.Callable;
 import picocli.CommandLine.Command;
+import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Model.CommandSpec;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
@@ -55,6 +58,9 @@ final class PruneCommand implements Callable<Integer> {
             description = "A different copy that keeps the operations. Repeat the option to require several.")
     private List<String> copies = new ArrayList<>();
 
+    @Mixin
+    private RiskOptions risks;
+
     @Option(names = "--json", description = "Print one JSON document.")
     private boolean json;
 
@@ -65,6 +71,10 @@ final class PruneCommand implements Callable<Integer> {
         }
         LedgerPruner pruner =
                 new LedgerPruner(dir, copies.stream().map(LedgerOptions::open).toList());
+        if (copies.stream().allMatch(PruneCommand::belongsToReplica)) {
+            risks.confirm(List.of("Each --copy belongs to a replica, so removing or recovering that replica could lose"
+                    + " the last complete ledger. Name an archive or an observer with --copy."));
+        }
         ProgressReporter progress = new ProgressReporter(spec.commandLine().getErr(), "verified in a copy", 0);
         LedgerPruner.Result result;
         try {
@@ -94,6 +104,10 @@ final class PruneCommand implements Callable<Integer> {
                     + result.prunedEntries() + ". Otherwise, a recovery can fetch these operations again.");
         }
         return Exit.OK;
+    }
+
+    private static boolean belongsToReplica(String copy) {
+        return new File(copy, "../journal").isDirectory();
     }
 
     private boolean usesProactiveRecovery() {

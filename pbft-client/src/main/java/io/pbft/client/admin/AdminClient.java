@@ -43,7 +43,8 @@ import java.util.OptionalInt;
 import org.jetbrains.annotations.ApiStatus;
 
 /**
- * Changes a running cluster, with the same checks as the {@code pbft} command.
+ * Changes a running cluster. It rejects the same invalid changes as the {@code pbft} command, but applies valid changes that the
+ * command reports as risky, such as a timeout that can stall the cluster. Try a change with {@code --dry-run} first.
  *
  * <pre>{@code
  *   try (AdminClient admin = AdminClient.fromDirectory(directory)) {
