@@ -4,8 +4,14 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.pbft.cli.cluster.ClusterDirectory;
+import io.pbft.cli.cluster.PublicPack;
 import io.pbft.cli.cluster.ReplicaPack;
 import io.pbft.cli.cluster.UnassignedKeyStore;
+import io.pbft.crypto.Digest;
+import io.pbft.crypto.PublicKey;
+import io.pbft.protocol.ClusterConfig;
+import io.pbft.protocol.Era;
+import io.pbft.protocol.message.CheckpointCertificate;
 import io.pbft.support.Exit;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -17,6 +23,8 @@ import org.junit.jupiter.api.io.TempDir;
 
 /** Keys that are generated on their own machines, and packs without a private key. No replica runs here. */
 class KeyGenerationTest {
+    private static final String GUARDS_PASSED = "pbft: --scrub-hours: expected 0 to";
+
     @TempDir
     private Path temp;
 
@@ -44,6 +52,70 @@ class KeyGenerationTest {
         Files.delete(replica.resolve("never-started"));
         assertThat(ReplicaPack.unpackIfAbsent(pack, folder("m0"))).isZero();
         assertThat(replica.resolve("never-started")).doesNotExist();
+    }
+
+    @Test
+    void strictReplicaRejectsThePackOfANewCluster() throws IOException {
+        ClusterDirectory machine = folder("m0");
+        Path first = createCluster("first");
+        ReplicaPack.unpackIfAbsent(first, machine);
+        Path second = createCluster("second");
+
+        CommandRun refused = startStrictly(second);
+        assertThat(refused.err()).contains(second + " is ignored", "a different cluster", "--accept-risks");
+        assertThat(refused.exit()).isEqualTo(Exit.USAGE);
+
+        Files.delete(machine.configFile());
+        assertThat(startStrictly(second).err()).contains("lacks this replica");
+
+        Files.move(machine.replicaDirectory(0), temp.resolve("old"));
+        assertThat(startStrictly(second).err()).startsWith(GUARDS_PASSED);
+
+        // A unit may still name the used pack of the former cluster.
+        assertThat(startStrictly(first).err()).startsWith(GUARDS_PASSED);
+        List<String> notes = new ArrayList<>();
+        ReplicaPack.checkMatches(first, machine, risk -> {}, notes::add);
+        assertThat(notes).singleElement().asString().contains("a different cluster");
+    }
+
+    @Test
+    void packOfTheSameClusterWorksInAnyEraUnlessItNamesANewKey() throws IOException {
+        ClusterDirectory machine = folder("m0");
+        Path original = createCluster("first");
+        ReplicaPack.unpackIfAbsent(original, machine);
+        ClusterConfig first = machine.readNewestConfig();
+        CheckpointCertificate boundary = new CheckpointCertificate(256, Digest.ZERO, List.of());
+        Era era = new Era(1, Digest.ZERO, boundary, first.era().members(), 0);
+        ClusterConfig later = new ClusterConfig(
+                first.clusterId(), first.replicas(), first.clients(), first.parameters(), first.administrators(), era);
+        Path pack = temp.resolve("later.pack");
+        PublicPack.write(pack, later, later.replicas().get(0));
+
+        List<String> messages = new ArrayList<>();
+        assertThat(startStrictly(pack).err()).startsWith(GUARDS_PASSED);
+        ReplicaPack.checkMatches(pack, machine, messages::add, messages::add);
+        machine.replaceConfig(later);
+        ReplicaPack.checkMatches(original, machine, messages::add, messages::add);
+        assertThat(messages).isEmpty();
+
+        PublicKey key = new UnassignedKeyStore(machine.path()).generate();
+        PublicPack.write(pack, later, new ClusterConfig.ReplicaInfo(0, "127.0.0.1", 1, key));
+        assertThat(startStrictly(pack).err()).contains("an earlier replica with this ID", "--accept-risks");
+    }
+
+    /** Returns the pack for machine m0. */
+    private Path createCluster(String name) {
+        List<Object> words = new ArrayList<>(List.of("init", "--dir", temp.resolve(name)));
+        for (String machine : List.of("m0", "m1", "m2", "m3")) {
+            words.addAll(List.of("--public-key", generate(machine)));
+        }
+        ClusterFixture.run(words.toArray());
+        return folder(name).publicPackFile(0);
+    }
+
+    /** The invalid option ends the command after its guards, and before it starts a server. */
+    private CommandRun startStrictly(Path pack) {
+        return CommandRun.of("replica", "--strict", "--dir", temp.resolve("m0"), "--pack", pack, "--scrub-hours=-1");
     }
 
     @Test

@@ -6,7 +6,6 @@ import static org.junit.jupiter.api.Assumptions.assumeTrue;
 import io.pbft.checkpoint.durable.LmdbStateStore;
 import io.pbft.checkpoint.journal.SegmentJournal;
 import io.pbft.cli.backup.ClusterRestorer;
-import io.pbft.cli.cluster.ClusterDirectory;
 import io.pbft.crypto.Bytes;
 import io.pbft.crypto.Digest;
 import io.pbft.protocol.ClusterConfig;
@@ -14,7 +13,6 @@ import io.pbft.protocol.ProtocolParameters;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
 import java.util.stream.Stream;
@@ -33,8 +31,7 @@ class RefusedCommandsTest {
     @BeforeEach
     void create() {
         dir = temp.resolve("cluster");
-        cluster = new ClusterDirectory(dir)
-                .create(new ClusterDirectory.Layout("127.0.0.1", List.of(7001, 7002, 7003, 7004), 1));
+        cluster = ClusterFixture.create(dir, 1);
     }
 
     private Map<Path, String> files() throws IOException {

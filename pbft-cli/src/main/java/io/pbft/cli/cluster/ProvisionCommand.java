@@ -1,8 +1,12 @@
 package io.pbft.cli.cluster;
 
+import io.pbft.cli.probe.StartGuard;
+import io.pbft.cli.support.RiskOptions;
 import io.pbft.support.Exit;
 import java.nio.file.Path;
+import java.util.List;
 import java.util.concurrent.Callable;
+import java.util.function.Consumer;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Model.CommandSpec;
@@ -33,6 +37,9 @@ public final class ProvisionCommand implements Callable<Integer> {
     @Mixin
     private ClusterDirOption dir;
 
+    @Mixin
+    private RiskOptions risks;
+
     @Option(names = "--pack", required = true, paramLabel = "FILE", description = "The replica's pack.")
     private Path pack;
 
@@ -52,11 +59,20 @@ public final class ProvisionCommand implements Callable<Integer> {
         if (firstStart == rejoin) {
             throw new ParameterException(spec.commandLine(), "specify either --first-start or --rejoin");
         }
-        int id = ReplicaPack.provision(pack, dir.clusterDirectory(), firstStart);
+        int id = ReplicaPack.provision(pack, dir.clusterDirectory(), firstStart, this::askPeers);
         spec.commandLine()
                 .getOut()
                 .println(
                         "Provisioned replica " + id + (firstStart ? " for its first start." : " to rejoin its peers."));
         return Exit.OK;
+    }
+
+    private void askPeers(StartGuard guard) {
+        Consumer<String> confirm = risk -> risks.confirm(List.of(risk));
+        if (firstStart) {
+            guard.checkFirstStart(confirm);
+        } else {
+            guard.checkRejoin(confirm, note -> spec.commandLine().getErr().println("Note: " + note));
+        }
     }
 }

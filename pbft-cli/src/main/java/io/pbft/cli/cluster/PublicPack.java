@@ -40,8 +40,13 @@ public final class PublicPack {
         return pack.path("publicKey").asText().matches("[0-9a-f]{64}");
     }
 
+    /** Returns whether the pack names a key that was generated in the directory and has not been used. */
+    static boolean hasUnusedKey(JsonNode pack, Path directory) {
+        return isPublicPack(pack) && new UnassignedKeyStore(directory).contains(key(pack));
+    }
+
     static void requireGeneratedHere(Path file, JsonNode pack, Path directory) {
-        if (!new UnassignedKeyStore(directory).contains(key(pack))) {
+        if (!hasUnusedKey(pack, directory)) {
             throw CliException.usage("Cannot unpack " + file + ": its key " + key(pack) + " was not generated in "
                     + directory + ", or was already used. Use the machine and --dir where 'pbft key generate'"
                     + " printed that key. If the key is lost, replace the replica with 'pbft member replace'.");

@@ -3,6 +3,7 @@ package io.pbft.cli.cluster;
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.ObjectMapper;
 import com.fasterxml.jackson.databind.node.ObjectNode;
+import io.pbft.cli.probe.StartGuard;
 import io.pbft.crypto.Ed25519;
 import io.pbft.crypto.KeyFiles;
 import io.pbft.crypto.io.DurableFiles;
@@ -77,11 +78,16 @@ public final class ReplicaPack {
 
     /** Unpacks the replica into the cluster directory unless it already exists there, and returns its ID. */
     public static int unpackIfAbsent(Path file, ClusterDirectory directory) {
-        return unpackIfAbsent(file, directory, null);
+        return unpackIfAbsent(file, directory, null, guard -> {});
     }
 
-    /** Rejects the pack of a replica other than {@code expectedId}, if that is given. */
-    public static int unpackIfAbsent(Path file, ClusterDirectory directory, @Nullable Integer expectedId) {
+    /**
+     * Rejects the pack of a replica other than {@code expectedId}, if that is given.
+     *
+     * @param firstStartCheck runs before a private key is unpacked as new, because a copy of the pack may have been used
+     */
+    public static int unpackIfAbsent(
+            Path file, ClusterDirectory directory, @Nullable Integer expectedId, Consumer<StartGuard> firstStartCheck) {
         if (!Files.exists(file)) {
             throw CliException.usage("--pack: there is no " + file + " and no cluster in " + directory.path()
                     + ". Run 'pbft pack --dir D --id I' on the machine that created the cluster, and copy the"
@@ -104,12 +110,17 @@ public final class ReplicaPack {
             ClusterConfig first = pack.has("firstCluster") ? parseConfig(file, pack, "firstCluster") : cluster;
             if (PublicPack.isPublicPack(pack)) {
                 PublicPack.requireGeneratedHere(file, pack, directory.path());
+                // An interrupted unpacking may have left the directory, but the key of another replica must survive.
+                if (Files.exists(ReplicaFolder.of(directory.path(), id).key())) {
+                    requireCreatable(file, directory.replicaDirectory(id));
+                }
                 writeReplicaFiles(directory, cluster, id, pack, ReplicaFolder::markNew, first);
                 return id;
             }
             requireCreatable(file, directory.replicaDirectory(id));
             boolean fresh = pack.path("neverStarted").asBoolean();
             if (fresh) {
+                firstStartCheck.accept(startGuard(file, pack, cluster));
                 ((ObjectNode) pack).put("neverStarted", false);
                 DurableFiles.replace(file, JSON.writeValueAsBytes(pack), DurableFiles.OWNER_ONLY);
             }
@@ -123,6 +134,35 @@ public final class ReplicaPack {
                             + " as used",
                     e);
         }
+    }
+
+    /**
+     * Reports a pack that describes a different replica than the one in the directory. A used pack causes only a {@code note},
+     * because a service definition may still name it after a restored cluster has replaced the original one.
+     */
+    public static void checkMatches(Path file, ClusterDirectory directory, Consumer<String> risk, Consumer<String> note)
+            throws IOException {
+        JsonNode pack = read(file);
+        boolean unusedKey = PublicPack.hasUnusedKey(pack, directory.path());
+        boolean sameCluster = parseConfig(file, pack, "cluster")
+                .clusterId()
+                .equals(directory.readNewestConfig().clusterId());
+        if (unusedKey || !sameCluster) {
+            Path present = directory.replicaDirectory(pack.get("replica").intValue());
+            (unusedKey || pack.path("neverStarted").asBoolean() ? risk : note)
+                    .accept("The pack " + file + " is ignored, because " + present + " contains "
+                            + (sameCluster ? "an earlier replica with this ID" : "a replica of a different cluster")
+                            + ". To use the pack, move " + present
+                            + (sameCluster ? "" : " and " + directory.configFile())
+                            + " away. To keep the existing replica, remove the pack.");
+        }
+    }
+
+    private static StartGuard startGuard(Path file, JsonNode pack, ClusterConfig cluster) {
+        return new StartGuard(
+                cluster,
+                pack.get("replica").intValue(),
+                KeyFiles.privateFromPem(pack.get("privateKey").textValue(), file.toString()));
     }
 
     /** Runs before the pack is marked as used, because its replica could afterwards start only with --rejoin. */
@@ -142,8 +182,9 @@ public final class ReplicaPack {
      * Unpacks a {@linkplain #reusableContent reusable} pack into a directory without a cluster, and returns the replica's ID.
      *
      * @param firstStart whether the replica has never run. Otherwise it rejoins
+     * @param check runs before anything is written
      */
-    static int provision(Path file, ClusterDirectory directory, boolean firstStart) {
+    public static int provision(Path file, ClusterDirectory directory, boolean firstStart, Consumer<StartGuard> check) {
         try {
             JsonNode pack = read(file);
             int id = pack.get("replica").intValue();
@@ -157,6 +198,7 @@ public final class ReplicaPack {
             }
             ClusterConfig cluster = parseConfig(file, pack, "cluster");
             ClusterConfig first = pack.has("firstCluster") ? parseConfig(file, pack, "firstCluster") : cluster;
+            check.accept(startGuard(file, pack, cluster));
             writeReplicaFiles(
                     directory,
                     cluster,

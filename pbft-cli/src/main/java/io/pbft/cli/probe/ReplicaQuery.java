@@ -6,6 +6,7 @@ import io.pbft.crypto.PublicKey;
 import io.pbft.protocol.ClusterConfig;
 import io.pbft.protocol.MalformedMessage;
 import io.pbft.protocol.NodeId;
+import io.pbft.protocol.membership.LearnerIds;
 import io.pbft.protocol.proof.EraProofChain;
 import io.pbft.replica.server.status.ProbeResult;
 import io.pbft.replica.server.status.StatusCodec;
@@ -72,7 +73,10 @@ final class ReplicaQuery implements FrameHandler, AutoCloseable {
                 Map.of(self, new Ed25519().signer(client.privateKey()).publicKey(), peer, replica.publicKey());
         Map<NodeId, InetSocketAddress> address =
                 Map.of(peer, InetSocketAddress.createUnresolved(replica.host(), replica.port()));
-        this.transport = new Transport(TransportConfig.client(self, client.privateKey(), address, keys), this, threads);
+        // With this greeting, a replica's key does not replace the connection of a running replica.
+        Bytes greeting = LearnerIds.isLearner(client.id()) ? TransportConfig.PROOFS_ONLY_PREFIX : Bytes.EMPTY;
+        this.transport = new Transport(
+                TransportConfig.client(self, client.privateKey(), address, keys).withGreeting(greeting), this, threads);
     }
 
     int replicaId() {

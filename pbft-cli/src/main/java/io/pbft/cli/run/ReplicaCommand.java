@@ -3,11 +3,13 @@ package io.pbft.cli.run;
 import io.pbft.cli.cluster.ClusterDirOption;
 import io.pbft.cli.cluster.ClusterDirectory;
 import io.pbft.cli.cluster.ReplicaPack;
+import io.pbft.cli.probe.StartGuard;
 import io.pbft.cli.service.ServiceOptions;
 import io.pbft.cli.support.HostPort;
 import io.pbft.cli.support.LogSetup;
 import io.pbft.cli.support.RiskOptions;
 import io.pbft.cli.support.ShutdownSignal;
+import io.pbft.crypto.KeyFiles;
 import io.pbft.crypto.NativeProvider;
 import io.pbft.protocol.ClusterConfig;
 import io.pbft.protocol.ConfigException;
@@ -174,10 +176,8 @@ public final class ReplicaCommand implements Callable<Integer> {
 
     private int serve(ClusterDirectory directory) throws Exception {
         // The pack may have been deleted after it was unpacked.
-        Integer packed = pack.filter(file -> Files.exists(file) || !directory.hasConfig())
-                .map(file -> ReplicaPack.unpackIfAbsent(file, directory, chosenId))
-                .orElse(null);
-        Integer named = packed == null ? chosenId : packed;
+        Optional<Path> given = pack.filter(file -> Files.exists(file) || !directory.hasConfig());
+        Integer named = given.isPresent() ? Integer.valueOf(unpack(given.get(), directory)) : chosenId;
         if (named == null) {
             throw new ParameterException(spec.commandLine(), "Missing required option: '--id=I'");
         }
@@ -189,6 +189,10 @@ public final class ReplicaCommand implements Callable<Integer> {
                 .or(() -> cluster.replica(id).map(ClusterConfig.ReplicaInfo::port))
                 .orElseThrow(() -> CliException.usage("--id: there is no replica " + id + " in "
                         + directory.configFile() + "; expected " + ClusterDirectory.formatReplicaIds(cluster)));
+        Path key = ReplicaFolder.of(directory.path(), id).key();
+        if (rejoin && Files.exists(key)) {
+            new StartGuard(cluster, id, KeyFiles.readPrivate(key)).checkRejoin(risks::confirmStart, LOG::warn);
+        }
         StateMachine machine = serviceOptions.load(BuiltInServices.of(cluster));
         Optional<Corruption> corruption =
                 traceFile.isPresent() ? Optional.of(traceRecording(traceFile.get())) : byzantineCorruption();
@@ -233,6 +237,17 @@ public final class ReplicaCommand implements Callable<Integer> {
         } finally {
             closed.complete(null);
         }
+    }
+
+    private int unpack(Path file, ClusterDirectory directory) throws IOException {
+        int id = ReplicaPack.unpackIfAbsent(file, directory, chosenId, guard -> {
+            if (!rejoin) {
+                // The packaged unit passes --strict, and must still allow a late first start.
+                guard.checkFirstStart(LOG::warn);
+            }
+        });
+        ReplicaPack.checkMatches(file, directory, risks::confirmStart, LOG::warn);
+        return id;
     }
 
     private static boolean isListenFailure(RuntimeException e) {

@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.pbft.cli.CommandRun;
 import io.pbft.cli.cluster.ClusterDirectory;
+import io.pbft.cli.cluster.ReplicaPack;
 import io.pbft.crypto.Ed25519;
 import io.pbft.crypto.KeyFiles;
 import io.pbft.protocol.BuiltInService;
@@ -51,7 +52,7 @@ class ContainerFilesTest {
             Path pack = Files.write(temp.resolve("pack"), content);
             assertThat(pack).content().containsOnlyOnce("BEGIN PRIVATE KEY");
             Path volume = temp.resolve("volume-" + id);
-            assertThat(provision(volume, pack, "--first-start").exit()).isZero();
+            assertThat(provisionOffline(volume, pack, true)).isEqualTo(id);
             ReplicaFolder folder = ReplicaFolder.of(volume, id);
             assertThat(DirectoryMarkers.hasNeverStarted(folder)).isTrue();
             assertThat(new Ed25519().signer(KeyFiles.readPrivate(folder.key())).publicKey())
@@ -93,7 +94,7 @@ class ContainerFilesTest {
         Path volume = temp.resolve("volume");
         assertThat(CommandRun.of("provision", "--dir", volume, "--pack", pack).err())
                 .contains("either --first-start or --rejoin");
-        assertThat(provision(volume, pack, "--rejoin").exit()).isZero();
+        assertThat(provisionOffline(volume, pack, false)).isEqualTo(1);
 
         assertThat(provision(volume, pack, "--first-start").err()).contains("already contains data");
         ReplicaFolder folder = ReplicaFolder.of(volume, 1);
@@ -127,6 +128,11 @@ class ContainerFilesTest {
         assertThat(run.exit()).as(run.err()).isZero();
         assertThat(run.out()).contains("pbft provision --first-start");
         return dir;
+    }
+
+    /** Omits the command's query of the peers, whose host names exist only in a deployment. */
+    private static int provisionOffline(Path volume, Path pack, boolean firstStart) {
+        return ReplicaPack.provision(pack, new ClusterDirectory(volume), firstStart, guard -> {});
     }
 
     private static CommandRun provision(Path volume, Path pack, String mode) {
