@@ -53,7 +53,7 @@ public final class StartGuard {
     }
 
     /**
-     * Checks that at most f replicas rejoin, including this one. A rejoin is each peer's account of itself, so up to f such
+     * Checks that at most f replicas rejoin in total. A peer's rejoin is its account of itself, so up to f such
      * reports cause only a {@code note}.
      */
     public void checkRejoin(Consumer<String> risk, Consumer<String> note) {
