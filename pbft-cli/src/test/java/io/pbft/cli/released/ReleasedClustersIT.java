@@ -95,17 +95,7 @@ class ReleasedClustersIT {
 
     @Test
     void approvedProposalTakesEffectBeforeItExpires() throws Exception {
-        assumeTrue(
-                new ProcessBuilder("/bin/sh", "-c", "command -v faketime")
-                                .start()
-                                .waitFor()
-                        == 0,
-                "no faketime");
-        String shiftClock = String.format(
-                Locale.ROOT,
-                "export LD_PRELOAD=\"$(faketime -m -f +0 printenv LD_PRELOAD)\" FAKETIME=%+d"
-                        + " FAKETIME_DONT_FAKE_MONOTONIC=1 FAKETIME_FORCE_MONOTONIC_FIX=0",
-                Duration.between(Instant.now(), BEFORE_EXPIRY).toSeconds());
+        String shiftClock = shiftClockTo(BEFORE_EXPIRY);
         startFounders(shiftClock);
         Path dir = temp.resolve("birch");
         List<Object> submit = new ArrayList<>(List.of("proposal", "submit", "--dir", dir));
@@ -222,7 +212,22 @@ class ReleasedClustersIT {
         }
     }
 
-    private static String runAfter(String shell, Object... words) throws Exception {
+    /** Returns a shell command that sets the clock of later programs. Skips the test if faketime is missing. */
+    static String shiftClockTo(Instant time) throws Exception {
+        assumeTrue(
+                new ProcessBuilder("/bin/sh", "-c", "command -v faketime")
+                                .start()
+                                .waitFor()
+                        == 0,
+                "no faketime");
+        return String.format(
+                Locale.ROOT,
+                "export LD_PRELOAD=\"$(faketime -m -f +0 printenv LD_PRELOAD)\" FAKETIME=%+d"
+                        + " FAKETIME_DONT_FAKE_MONOTONIC=1 FAKETIME_FORCE_MONOTONIC_FIX=0",
+                Duration.between(Instant.now(), time).toSeconds());
+    }
+
+    static String runAfter(String shell, Object... words) throws Exception {
         try (PbftProcess process = PbftProcess.startAfter(shell, words)) {
             PbftProcess.Result result = process.result();
             assertThat(result.exit()).as(result.err()).isZero();

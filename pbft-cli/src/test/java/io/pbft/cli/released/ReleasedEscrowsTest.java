@@ -23,6 +23,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.stream.LongStream;
+import java.util.stream.Stream;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Tag;
@@ -39,7 +40,7 @@ import org.junit.jupiter.api.io.TempDir;
  */
 @Timeout(600)
 class ReleasedEscrowsTest {
-    private static final List<String> FOUNDERS = List.of("acme", "birch", "cedar", "delta");
+    static final List<String> FOUNDERS = List.of("acme", "birch", "cedar", "delta");
     private static final String STAMP = "{\"id\":\"last-before-kill\",\"value\":\"zeta\"}";
 
     private final List<ReplicaServer> replicas = new ArrayList<>();
@@ -113,8 +114,6 @@ class ReleasedEscrowsTest {
         }
         ClusterFixture.awaitEra(replicas, 0);
         try (PbftClient client = PbftClient.connect(ClientConfig.fromDirectory(acme, 0))) {
-            assertThat(query(client, "stamps", "\"Get\",\"id\":\"last-before-kill\""))
-                    .hasToString(STAMP);
             Eventually.holds("the conversion ends", () -> conditions().equals(List.of("failed-rows", "failed-timers")));
             assertRows(client);
             assertThat(notes(client, "Notes")).containsExactly("burns=32", "expired-12=1", "migrations=1", "zero=0");
@@ -141,8 +140,10 @@ class ReleasedEscrowsTest {
         });
     }
 
-    /** Reads all rows through the index, from the largest amount down. */
-    private static void assertRows(PbftClient client) {
+    /** Reads the stamp, and all escrows through the index, from the largest amount down. */
+    static void assertRows(PbftClient client) {
+        assertThat(query(client, "stamps", "\"Get\",\"id\":\"last-before-kill\""))
+                .hasToString(STAMP);
         List<String> rows = new ArrayList<>();
         for (long top = 2_401; top > 0; top -= 500) {
             query(client, "escrows", "\"Largest\",\"atMost\":" + 100 * top)
@@ -157,7 +158,7 @@ class ReleasedEscrowsTest {
                         .toList());
     }
 
-    private static List<String> notes(PbftClient client, String type) {
+    static List<String> notes(PbftClient client, String type) {
         return query(client, "escrows", "\"" + type + "\"").findParents("id").stream()
                 .map(note -> note.path("id").asText() + "=" + note.path("count"))
                 .toList();
@@ -185,12 +186,18 @@ class ReleasedEscrowsTest {
 
     private CommandRun activate(String name) throws IOException {
         Path jar = Files.copy(root.resolve("next").resolve(name), jars.resolve(name));
-        Path proposal = root.resolve(name + ".proposal");
+        return decide(root, "service", "activate", jar);
+    }
+
+    /** Proposes a change once the replicas are ready for it, has all founders approve it, and submits it. */
+    static CommandRun decide(Path root, Object... change) throws IOException {
+        Path acme = root.resolve("acme");
+        Path proposal = Files.createTempDirectory(root, "mail").resolve("proposal");
+        Object[] propose = Stream.concat(Stream.of(change), Stream.of("--dir", acme, "--propose", proposal))
+                .toArray();
         Eventually.holds(
-                "the replicas hold " + name,
-                () -> CommandRun.of("service", "activate", "--dir", acme, jar, "--propose", proposal)
-                                .exit()
-                        == 0);
+                "the replicas are ready for " + List.of(change),
+                () -> CommandRun.of(propose).exit() == 0);
         StringBuilder approvals = new StringBuilder();
         for (String founder : FOUNDERS) {
             approvals.append(run("proposal", "approve", "--dir", root.resolve(founder), proposal));

@@ -27,6 +27,7 @@ import java.time.Instant;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
+import java.util.stream.Collectors;
 import java.util.stream.IntStream;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
@@ -44,6 +45,9 @@ import org.junit.jupiter.api.io.TempDir;
  */
 @Timeout(600)
 class ReleasedInvoicesTest {
+    /** Has the numbers of the recorded invoices that are not open. */
+    static final Map<Integer, String> STATUSES = Map.of(2, "reminded", 4, "settled");
+
     private static final List<String> FOUNDERS = List.of("acme", "birch", "cedar", "delta");
     private static final String UNICODE_CUSTOMER = "größe #1 鍵";
     private static final String OVER_LIMIT = "exceeded its limit of 2000000 steps or 100 nested calls";
@@ -148,10 +152,7 @@ class ReleasedInvoicesTest {
         ClusterFixture.awaitEra(replicas, 0);
         assertGatewayRemembersItsKeys();
         try (PbftClient client = PbftClient.connect(ClientConfig.fromDirectory(shop, 0))) {
-            assertRow(client, UNICODE_CUSTOMER, -7);
-            assertRow(client, "last-before-kill", 0);
-            IntStream.rangeClosed(1, 100).forEach(number -> assertRow(client, "epsilon", number));
-            assertIndexes(client);
+            assertTable(client, root, STATUSES);
         }
         long deadline = Instant.parse("2200-01-01T00:00:00Z").toEpochMilli();
         assertThat(run("timer", "list", "--dir", acme, "--json"))
@@ -168,8 +169,29 @@ class ReleasedInvoicesTest {
         assertThat(replay().path("seq").asInt()).isGreaterThan(1_361);
     }
 
-    private static void assertRow(PbftClient client, String customer, int number) {
-        String status = Map.of(2, "reminded", 4, "settled").getOrDefault(number, "open");
+    /** Reads every row by its key and through both indexes. */
+    static void assertTable(PbftClient client, Path root, Map<Integer, String> statuses) throws IOException {
+        List<Integer> numbers = IntStream.concat(IntStream.rangeClosed(1, 100), IntStream.of(-7, 0))
+                .boxed()
+                .toList();
+        numbers.forEach(number -> assertRow(client, number, statuses.getOrDefault(number, "open")));
+        for (String status : List.of("open", "reminded", "settled")) {
+            assertThat(query(client, "WithStatus", "\"status\":\"" + status + "\""))
+                    .isEqualTo(numbers.stream()
+                            .filter(number ->
+                                    statuses.getOrDefault(number, "open").equals(status))
+                            .map(number -> key(customer(number), number))
+                            .collect(Collectors.joining(",", "[", "]")));
+        }
+        assertDueIndex(client, root);
+    }
+
+    private static String customer(int number) {
+        return Map.of(-7, UNICODE_CUSTOMER, 0, "last-before-kill").getOrDefault(number, "epsilon");
+    }
+
+    private static void assertRow(PbftClient client, int number, String status) {
+        String customer = customer(number);
         assertThat(query(client, "Get", id(customer, number)))
                 .contains(
                         id(customer, number),
@@ -178,7 +200,7 @@ class ReleasedInvoicesTest {
                         "\"status\":\"" + status + "\"");
     }
 
-    private void assertIndexes(PbftClient client) throws IOException {
+    private static void assertDueIndex(PbftClient client, Path root) throws IOException {
         List<String> byDue = IntStream.concat(IntStream.iterate(100, n -> n >= 0, n -> n - 1), IntStream.of(-7))
                 .mapToObj(Integer::toString)
                 .toList();
@@ -186,8 +208,6 @@ class ReleasedInvoicesTest {
         JsonNode page = Json.parse(Files.readString(root.resolve("page.json")));
         assertThat(numbersDue(client, "\"limit\":2,\"cursor\":" + page.at("/result/next")))
                 .containsExactly("98", "97");
-        assertThat(query(client, "WithStatus", "\"status\":\"reminded\""))
-                .isEqualTo("[{\"customer\":\"epsilon\",\"number\":2}]");
     }
 
     private static List<String> numbersDue(PbftClient client, String fields) {
@@ -195,13 +215,17 @@ class ReleasedInvoicesTest {
         return Json.parse(page).findValuesAsText("number");
     }
 
-    private static String query(PbftClient client, String type, String fields) {
+    static String query(PbftClient client, String type, String fields) {
         Bytes query = Service.prefix("invoices").concat(Bytes.utf8("{\"type\":\"" + type + "\"," + fields + "}"));
         return client.query(query, ReadMode.FAST).result().toUtf8();
     }
 
     private static String id(String customer, int number) {
-        return "\"id\":{\"customer\":\"" + customer + "\",\"number\":" + number + "}";
+        return "\"id\":" + key(customer, number);
+    }
+
+    private static String key(String customer, int number) {
+        return "{\"customer\":\"" + customer + "\",\"number\":" + number + "}";
     }
 
     private void assertGatewayRemembersItsKeys() throws Exception {
