@@ -131,7 +131,8 @@ public final class RegistryCommand implements Callable<Integer> {
         }
     }
 
-    private Verdict compareClusters(Writes tested, Path launcher, String activation, double ratioMin) throws IOException, InterruptedException {
+    private Verdict compareClusters(Writes tested, Path launcher, String activation, double ratioMin)
+            throws IOException, InterruptedException {
         Path other = Files.createDirectory(directory.resolve("baseline"));
         new RegistryCluster(launcher, other, Ports.reserveConsecutive(1).get(0)).start(activation);
         try (PbftClient client = PbftClient.connect(ClientConfig.fromDirectory(other.resolve("client-0"), 0))) {
@@ -142,8 +143,7 @@ public final class RegistryCommand implements Callable<Integer> {
             runRounds("warm-up", pair, Writes.ASSETS, warmUpRounds);
             runRounds("warm-up", pair, 1, warmUpRounds / 4);
             return Verdict.all(
-                    "the ratios of the rates",
-                    List.of(measure(pair, 1, 0), measure(pair, Writes.ASSETS, ratioMin)));
+                    "the ratios of the rates", List.of(measure(pair, 1, 0), measure(pair, Writes.ASSETS, ratioMin)));
         }
     }
 
