@@ -29,7 +29,7 @@ public final class HeapEstimate {
     public static long bytes(ProtocolParameters parameters) {
         // A put stays in the log and in the overlay until its checkpoint is stable. The primary stops one interval
         // before the end of the window, or earlier if the log is full.
-        long batches = parameters.window() - parameters.checkpointInterval();
+        long batches = (long) parameters.window() - parameters.checkpointInterval();
         long unstable = Math.min(batches * PUTS_PER_BATCH, Limits.LOG_BYTES_MAX / PUT_BYTES);
         long perCheckpoint = Math.min(parameters.checkpointInterval() * PUTS_PER_BATCH, unstable);
         long writes = unstable * (PUT_BYTES + OVERLAY_BYTES) + perCheckpoint * WRITER_BYTES;
