@@ -121,12 +121,40 @@ class LauncherTest {
     }
 
     @ParameterizedTest
-    @ValueSource(strings = {"-XX:+UseG1GC", "-Xmn1g", "-XX:MaxHeapFreeRatio=20", "-XX:ActiveProcessorCount=16"})
+    @ValueSource(
+            strings = {
+                "-XX:+UseG1GC",
+                "-Xmn1g",
+                "-XX:MaxHeapFreeRatio=20",
+                "-XX:ActiveProcessorCount=16",
+                "-Xminf0.5",
+                "-Xmaxf0.2",
+                "-XX:+AggressiveHeap",
+                "-XX:MaxGCPauseMillis=50",
+                "-XX:G1HeapRegionSize=4m"
+            })
     void usersTuningReplacesTheOptionsForTwoCpus(String option) throws Exception {
         script(tools.resolve("nproc"), "#!/bin/sh\necho 2\n");
         assertThat(runWith("PBFT_JAVA_OPTS=" + option, "replica").out())
                 .contains("[" + option + "]")
                 .doesNotContain("UseSerialGC", "NewSize");
+    }
+
+    @ParameterizedTest
+    @ValueSource(strings = {"OMP_NUM_THREADS", "OMP_THREAD_LIMIT"})
+    void openMpLimitIsNotTakenForTheNumberOfCpus(String variable) throws Exception {
+        script(tools.resolve("nproc"), "#!/bin/sh\necho ${" + variable + ":-16}\n");
+        assertThat(runWith(variable + "=1", "replica").out())
+                .contains("[replica]")
+                .doesNotContain("UseSerialGC");
+    }
+
+    @Test
+    void buildsAgainWhenTheLauncherChangedBecauseTheJarContainsIt() throws Exception {
+        run(root.resolve("pbft"));
+        Files.setLastModifiedTime(
+                root.resolve("pbft"), FileTime.from(Instant.now().plusSeconds(5)));
+        assertThat(run(root.resolve("pbft")).err()).startsWith("building pbft (its sources have changed)");
     }
 
     @Test
