@@ -139,6 +139,7 @@ public final class CompactReplyCodec {
         }
         Reply withoutPaths = new Reply(root, items);
         if (!isNeeded.test(withoutPaths)) {
+            proven.remove(root.statement());
             return withoutPaths;
         }
         List<Digest> leafHashes = new ArrayList<>(count);

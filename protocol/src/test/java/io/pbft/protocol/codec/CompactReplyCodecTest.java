@@ -109,6 +109,15 @@ class CompactReplyCodecTest {
     }
 
     @Test
+    void unneededReplyWithDifferentItemsAlsoReleasesItsTree() {
+        ProvenReplies proven = new ProvenReplies();
+        Reply first = receive(reply(4, i -> true, i -> OK, false), true, proven);
+        assertThat(proven.contains(first)).isTrue();
+        receive(new Reply(first.root(), first.items().subList(0, 2)), false, proven);
+        assertThat(proven.contains(first)).isFalse();
+    }
+
+    @Test
     void provenRepliesAreBoundedInNumberAndSize() {
         ProvenReplies proven = new ProvenReplies();
         List<Reply> received = IntStream.range(2, 30)
