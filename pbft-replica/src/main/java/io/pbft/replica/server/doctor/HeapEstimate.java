@@ -15,7 +15,7 @@ public final class HeapEstimate {
     /** The size of a put in the log, and of its event. */
     private static final long PUT_BYTES = 128;
 
-    /** A put's copy in the write overlay, with its entries in the hash table and in the sorted keys. */
+    /** A put's copy in the write overlay, including about 100 bytes that only a key with a scanned prefix needs. */
     private static final long OVERLAY_BYTES = 288;
 
     /** The leaf entry and the index change that the state writer holds for a new key. */
