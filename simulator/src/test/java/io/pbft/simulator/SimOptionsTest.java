@@ -70,7 +70,9 @@ class SimOptionsTest {
 
     @Test
     void everyOptionIsDocumented() throws IOException {
-        String manual = Files.readString(Path.of("..", "docs", "how-to", "simulate.md"));
+        String commands = Files.readString(Path.of("..", "docs", "reference", "commands.md"));
+        String manual = Files.readString(Path.of("..", "docs", "how-to", "simulate.md"))
+                + commands.substring(commands.indexOf("## Options of the simulator"), commands.indexOf("<!--"));
         assertThat(SimOptions.optionNames()).allMatch(manual::contains);
     }
 

@@ -39,7 +39,7 @@ import picocli.CommandLine.Spec;
         subcommands = {SimCampaignCommand.class, SimAttackCommand.class, SimScaleCommand.class},
         footer = {
             "Times are in milliseconds unless they have a unit: 300us, 1.5s. IDs start",
-            "at 0. docs/how-to/simulate.md explains every option.",
+            "at 0. docs/reference/commands.md explains every option.",
             "",
             "Workload:",
             "  --seed S                              random seed, for reproducible runs",

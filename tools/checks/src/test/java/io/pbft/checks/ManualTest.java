@@ -62,8 +62,8 @@ class ManualTest {
     }
 
     @Test
-    void everyBehaviourIsInTheManualOfTheSimulator() {
-        String manual = page("docs/how-to/simulate.md");
+    void everyBehaviourIsDescribed() {
+        String manual = page("docs/reference/detection.md").split("## Detection", -1)[0];
         assertThat(Stream.of(BehaviourSpec.REPLICA_BEHAVIOURS, BehaviourSpec.CLIENT_BEHAVIOURS)
                         .flatMap(List::stream))
                 .allSatisfy(name -> assertThat(manual).containsPattern("`" + name + "[`=]"));
@@ -91,8 +91,8 @@ class ManualTest {
     }
 
     @Test
-    void monitoringGuideListsEveryAlert() {
-        List<String> rows = matches(ALERT_ROW, "docs/how-to/monitor.md");
+    void metricsReferenceListsEveryAlert() {
+        List<String> rows = matches(ALERT_ROW, "docs/reference/metrics.md");
         List<String> rules = matches(ALERT_RULE, "docs/monitoring/alerts.yml");
         assertThat(rows).isNotEmpty().containsExactlyInAnyOrderElementsOf(rules);
     }
