@@ -4,6 +4,7 @@ import io.pbft.checkpoint.nodelog.Change;
 import io.pbft.crypto.Bytes;
 import java.util.ArrayList;
 import java.util.Arrays;
+import java.util.BitSet;
 import java.util.HashMap;
 import java.util.Iterator;
 import java.util.List;
@@ -35,6 +36,9 @@ final class WriteSet {
      * every replica scans a few prefixes for its status, so only a scan adds keys, and only those with its prefix.
      */
     private final TreeSet<Bytes> sortedKeys = new TreeSet<>();
+
+    /** The positions of the changes whose keys are in {@link #sortedKeys}. Nested prefixes must not sort them again. */
+    private final BitSet sortedPositions = new BitSet();
 
     /** For each scanned prefix, the number of changes whose keys with that prefix are in {@link #sortedKeys}. */
     private final Map<Bytes, Integer> sortedChangeCounts = new HashMap<>();
@@ -99,6 +103,7 @@ final class WriteSet {
         slots[findSlot(hashes[last], key)] = 0;
         changes.remove(last);
         sortedKeys.remove(key);
+        sortedPositions.clear(last);
         sortedChangeCounts.replaceAll((prefix, count) -> Math.min(count, last));
     }
 
@@ -109,14 +114,18 @@ final class WriteSet {
             sortedChangeCounts.put(Bytes.EMPTY, 0);
         }
         Bytes sorted = sortedChangeCounts.containsKey(Bytes.EMPTY) ? Bytes.EMPTY : prefix;
-        for (int position = sortedChangeCounts.getOrDefault(sorted, 0); position < changes.size(); position++) {
+        for (int position = sortedPositions.nextClearBit(sortedChangeCounts.getOrDefault(sorted, 0));
+                position < changes.size();
+                position = sortedPositions.nextClearBit(position + 1)) {
             Bytes key = changes.get(position).keyWithoutKeyspace();
             examinedKeyCount++;
             if (key.startsWith(sorted)) {
                 sortedKeys.add(key.compact());
+                sortedPositions.set(position);
             }
         }
-        sortedChangeCounts.put(sorted.compact(), changes.size());
+        // The prefix is copied, because a service that reused its array would otherwise make later scans miss keys.
+        sortedChangeCounts.put(Bytes.wrap(sorted.toByteArray()), changes.size());
         return sortedKeys.tailSet(first, true).iterator();
     }
 

@@ -6,6 +6,7 @@ import io.pbft.checkpoint.nodelog.Change;
 import io.pbft.checkpoint.tree.StateTree;
 import io.pbft.crypto.Bytes;
 import java.util.ArrayList;
+import java.util.Arrays;
 import java.util.List;
 import java.util.Random;
 import java.util.TreeSet;
@@ -48,6 +49,30 @@ class WriteSetTest {
             assertThat(scan(BulkLoad.key(i))).containsExactly(BulkLoad.key(i));
         }
         assertThat(set.examinedKeyCount()).isLessThanOrEqualTo((WriteSet.SCANNED_PREFIXES_MAX + 2) * 1_000L);
+    }
+
+    /** A client chooses its prefixes, and must not be able to make a replica sort the same keys for each of them. */
+    @Test
+    void scansOfNestedPrefixesSortEachKeyOnce() {
+        Bytes common = Bytes.utf8("k".repeat(2 * WriteSet.SCANNED_PREFIXES_MAX));
+        for (int i = 0; i < 1_000; i++) {
+            put(common.concat(BulkLoad.key(i)));
+        }
+        for (int size = common.size(); size >= 0; size--) {
+            assertThat(scan(common.view(0, size))).hasSize(1_000);
+        }
+        assertThat(set.examinedKeyCount()).isEqualTo(1_000);
+    }
+
+    /** The two prefixes have the same hash code. A missed key would make the result depend on the speed of the disk. */
+    @Test
+    void scanFindsItsKeysIfTheCallerReusesTheArrayOfAnEarlierPrefix() {
+        put(Bytes.utf8("Aa1"));
+        put(Bytes.utf8("BB1"));
+        byte[] buffer = {'A', 'a'};
+        assertThat(scan(Bytes.wrap(buffer))).containsExactly(Bytes.utf8("Aa1"));
+        Arrays.fill(buffer, (byte) 'B');
+        assertThat(scan(Bytes.wrap(buffer))).containsExactly(Bytes.utf8("BB1"));
     }
 
     @ParameterizedTest
