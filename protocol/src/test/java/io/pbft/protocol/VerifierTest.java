@@ -1,6 +1,7 @@
 package io.pbft.protocol;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.pbft.crypto.Bytes;
 import io.pbft.crypto.Digest;
@@ -50,6 +51,7 @@ import java.util.Collections;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.Random;
 import java.util.Set;
 import java.util.function.Function;
 import org.junit.jupiter.api.Nested;
@@ -716,6 +718,64 @@ class VerifierTest {
                         .isEqualTo(reason));
                 assertThat(receive.apply(new Reply(root, good))).isInstanceOf(VerifierResult.Accepted.class);
             }
+        }
+
+        /** The model is the verifier without the cache, which hashes every item and path. */
+        @Test
+        void provenItemsChangeNoVerdictOnRandomFrames() {
+            Random random = new Random(1);
+            Verifier client = new Verifier(VerifierContext.of(cluster.config()).withSelf(CLIENT), cluster.scheme(), 99);
+            List<Signed<ReplyRoot>> roots = List.of(
+                    root,
+                    cluster.sign(new ReplyRoot(0, tree.root(), leaves.size(), 1)),
+                    cluster.sign(new ReplyRoot(0, tree.root(), leaves.size() + 1, 2)),
+                    cluster.sign(new ReplyRoot(0, OTHER, leaves.size(), 2)),
+                    flipped(root));
+            int headerBytes = Codec.encode(root).length;
+            ProvenReplies proven = new ProvenReplies();
+            int acceptedAsProven = 0;
+            for (int i = 0; i < 5_000; i++) {
+                // Any root can precede any items, also one whose size does not fit their paths.
+                byte[] frame = CompactReplyCodec.encode(randomReply(random)).toByteArray();
+                System.arraycopy(Codec.encode(roots.get(random.nextInt(roots.size()))), 1, frame, 1, headerBytes - 1);
+                if (random.nextInt(3) == 0) {
+                    frame[random.nextInt(frame.length)] ^= (byte) (1 << random.nextInt(8));
+                }
+                Message expected;
+                try {
+                    expected = CompactReplyCodec.decode(Bytes.wrap(frame));
+                } catch (MalformedMessage e) {
+                    assertThatThrownBy(() -> CompactReplyCodec.decode(Bytes.wrap(frame), any -> true, proven))
+                            .hasMessage(e.getMessage());
+                    continue;
+                }
+                boolean needed = random.nextInt(20) > 0;
+                Message decoded = CompactReplyCodec.decode(Bytes.wrap(frame), any -> needed, proven);
+                NodeId from = random.nextInt(10) == 0 ? CLIENT : NodeId.replica(random.nextInt(5));
+                VerifierResult verdict = client.verify(from, decoded, proven);
+                if (needed) {
+                    assertThat(decoded).isEqualTo(expected);
+                }
+                if (verdict instanceof VerifierResult.Accepted) {
+                    assertThat(client.verify(from, decoded)).isInstanceOf(VerifierResult.Accepted.class);
+                    acceptedAsProven += decoded instanceof Reply reply && proven.contains(reply) ? 1 : 0;
+                } else {
+                    assertThat(verdict).isEqualTo(client.verify(from, decoded));
+                }
+            }
+            assertThat(acceptedAsProven).isGreaterThan(100);
+        }
+
+        /** Returns mostly the client's own leaves, each with its result, without it, or with a false one. */
+        private Reply randomReply(Random random) {
+            List<Item> items = new ArrayList<>();
+            for (int index = 0; index < leaves.size(); index++) {
+                if (random.nextInt(10) < (leaves.get(index).client() == CLIENT.index() ? 9 : 1)) {
+                    Bytes content = random.nextInt(8) == 0 ? Bytes.utf8("lie") : result;
+                    items.add(item(index, random.nextInt(8) == 0 ? Optional.empty() : Optional.of(content)));
+                }
+            }
+            return new Reply(root, items);
         }
 
         @Test

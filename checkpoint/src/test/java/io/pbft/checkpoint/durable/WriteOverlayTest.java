@@ -16,7 +16,7 @@ import java.util.function.BiPredicate;
 import java.util.function.Supplier;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
-import org.junit.jupiter.params.provider.ValueSource;
+import org.junit.jupiter.params.provider.CsvSource;
 
 /** Tests the overlay's memory use. {@link io.pbft.checkpoint.store.StateStoreContract} covers its reads. */
 class WriteOverlayTest {
@@ -121,10 +121,13 @@ class WriteOverlayTest {
         assertThat(state.get(KEY)).isEmpty();
     }
 
-    /** Covers several checkpoints in flight, tables that grow during an operation, and undo after such growth. */
+    /**
+     * Covers several checkpoints in flight, tables that grow during an operation, and undo after such growth. A scan of
+     * the empty prefix sorts all pending keys, so only the runs without it cover partly sorted sets.
+     */
     @ParameterizedTest
-    @ValueSource(ints = {30, 70, 90})
-    void randomOperationsMatchASortedMap(int deletePercent) {
+    @CsvSource({"30, true, 4", "70, true, 4", "90, true, 4", "30, false, 12", "70, false, 12", "70, false, 60"})
+    void randomOperationsMatchASortedMap(int deletePercent, boolean emptyPrefix, int prefixes) {
         Random random = new Random(1);
         TreeMap<Bytes, Bytes> model = new TreeMap<>();
         ArrayDeque<WriteSet> inFlight = new ArrayDeque<>();
@@ -141,7 +144,7 @@ class WriteOverlayTest {
                 }
             }
             // A scan inside the operation records empty ranges that the undo must correct.
-            state.scan(Bytes.EMPTY, randomKey(random), 5);
+            assertScanMatches(model, randomPrefix(random, emptyPrefix, prefixes), randomKey(random), 5);
             if (random.nextInt(4) == 0) {
                 state.undo();
                 model = before;
@@ -152,17 +155,23 @@ class WriteOverlayTest {
             if (!inFlight.isEmpty() && random.nextInt(9) == 0) {
                 persist(inFlight.remove());
             }
-            Bytes prefix = Bytes.utf8(random.nextBoolean() ? "" : Integer.toString(random.nextInt(4)));
             Bytes from = randomKey(random);
-            int limit = random.nextInt(30);
             assertThat(state.get(from)).isEqualTo(Optional.ofNullable(model.get(from)));
-            assertThat(state.scan(prefix, from, limit))
-                    .isEqualTo(model.tailMap(from).entrySet().stream()
-                            .filter(entry -> entry.getKey().startsWith(prefix))
-                            .limit(limit)
-                            .map(entry -> new StateView.Entry(entry.getKey(), entry.getValue()))
-                            .toList());
+            assertScanMatches(model, randomPrefix(random, emptyPrefix, prefixes), from, random.nextInt(30));
         }
+    }
+
+    private void assertScanMatches(TreeMap<Bytes, Bytes> model, Bytes prefix, Bytes from, int limit) {
+        assertThat(state.scan(prefix, from, limit))
+                .isEqualTo(model.tailMap(from).entrySet().stream()
+                        .filter(entry -> entry.getKey().startsWith(prefix))
+                        .limit(limit)
+                        .map(entry -> new StateView.Entry(entry.getKey(), entry.getValue()))
+                        .toList());
+    }
+
+    private static Bytes randomPrefix(Random random, boolean mayBeEmpty, int prefixes) {
+        return Bytes.utf8(mayBeEmpty && random.nextInt(4) > 0 ? "" : Integer.toString(random.nextInt(prefixes)));
     }
 
     private static Bytes randomKey(Random random) {
