@@ -21,6 +21,7 @@ import io.pbft.replica.server.disk.BackupOrigin;
 import io.pbft.replica.server.disk.CertifiedCheckpoint;
 import io.pbft.replica.server.disk.CommitHorizon;
 import io.pbft.replica.server.disk.RepairStore;
+import io.pbft.replica.server.files.DirectoryMarkers;
 import io.pbft.replica.server.files.RejoinMarker;
 import io.pbft.support.CliException;
 import java.io.IOException;
@@ -225,6 +226,8 @@ record BackupSource(int replica, BackupFile.Header header, StateSnapshot state, 
             List<String> risks = new ArrayList<>();
             if (new RejoinMarker(replicaFolder).isSet()) {
                 risks.add("The journal may be incomplete, because the replica is rejoining.");
+            } else if (DirectoryMarkers.isJournalIncomplete(replicaFolder)) {
+                risks.add("The journal is incomplete, because the replica's peers have votes that it lacks.");
             }
             List<JournalEntry> entries = SegmentJournal.readWithoutLock(
                     replicaFolder.path(), loss -> risks.add("The journal may be incomplete: " + loss));

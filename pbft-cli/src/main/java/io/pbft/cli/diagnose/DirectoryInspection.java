@@ -83,6 +83,10 @@ public record DirectoryInspection(
         if (gone) {
             damages.add(folder.path() + ": there is no journal, and the replica is not marked as new");
         }
+        boolean incomplete = DirectoryMarkers.isJournalIncomplete(folder);
+        if (incomplete) {
+            damages.add(folder.journal() + ": the replica halted, because its peers have votes that are missing here");
+        }
         return new DirectoryInspection(
                 view,
                 Math.max(
@@ -99,6 +103,7 @@ public record DirectoryInspection(
                 neverStarted,
                 damages,
                 gone
+                        || incomplete
                         || (journal.votesLost() && !journal.unreadable())
                         || !contents.problems().isEmpty());
     }

@@ -67,6 +67,13 @@ class DoctorCommandTest {
     }
 
     @Test
+    void haltForMissingVotesCountsAsALostJournal() throws IOException {
+        Files.createFile(
+                Files.createDirectories(dir.resolve("replica-1/journal")).resolve("incomplete"));
+        assertThat(CommandRun.of("doctor", "--dir", dir).out()).contains("[JOURNAL_LOST]");
+    }
+
+    @Test
     void remedyNamesThisDirectoryOnlyForReplicasThatItContains() {
         assertThat(DoctorCommand.withDirectory(
                         "--dir D --id 1; --dir D --id 2; --dir D 2; --dir Data", new ClusterDirectory(dir)))

@@ -76,6 +76,7 @@ public final class ExecutionParametersChange {
         if (journal.votesLost()
                 || !contents.problems().isEmpty()
                 || !SegmentJournal.exists(folder.path())
+                || DirectoryMarkers.isJournalIncomplete(folder)
                 || new RejoinMarker(folder).isSet()) {
             incompleteJournals.add(folder);
         }

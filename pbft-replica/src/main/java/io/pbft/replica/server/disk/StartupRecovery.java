@@ -56,6 +56,13 @@ public final class StartupRecovery {
             Config config, Verifier verifier, boolean rejoin, Executor core, Consumer<Throwable> failed) {
         if (rejoin || rejoinMarker.isSet()) {
             rejoinMarker.set();
+            DirectoryMarkers.setJournalIncomplete(directory, false);
+        } else if (DirectoryMarkers.isJournalIncomplete(directory)) {
+            throw StorageFailure.damaged(
+                    Part.JOURNAL,
+                    "replica " + id + " halted earlier because the journal in " + directory.path()
+                            + " lacks votes that its peers have, so it could vote twice. Stop any other process"
+                            + " that uses its key, then start it once with --rejoin");
         }
         if (!storage.hasJournal(directory) && !DirectoryMarkers.hasNeverStarted(directory) && !rejoinMarker.isSet()) {
             throw StorageFailure.damaged(

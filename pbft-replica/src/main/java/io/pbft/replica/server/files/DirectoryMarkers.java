@@ -33,6 +33,20 @@ public final class DirectoryMarkers {
         }
     }
 
+    /** Returns whether the replica has halted because its journal lacks votes, and has not started a rejoin since. */
+    public static boolean isJournalIncomplete(ReplicaFolder folder) {
+        return Files.exists(incompleteJournalMarker(folder));
+    }
+
+    /** Sets or clears the marker for a journal that lacks votes. */
+    public static void setJournalIncomplete(ReplicaFolder folder, boolean incomplete) {
+        if (incomplete) {
+            DurableFile.createMarker(incompleteJournalMarker(folder));
+        } else {
+            DurableFile.delete(incompleteJournalMarker(folder));
+        }
+    }
+
     /** Records that the joining replica reports having the state, after which it may become a member. */
     public static void markLearnerReady(ReplicaFolder folder) {
         DurableFile.createMarker(folder.readyMarker());
@@ -77,6 +91,10 @@ public final class DirectoryMarkers {
 
     private static Path rejoinedMarker(ReplicaFolder folder, long era) {
         return folder.path().resolve("rejoined-in-era-" + era);
+    }
+
+    private static Path incompleteJournalMarker(ReplicaFolder folder) {
+        return folder.journal().resolve("incomplete");
     }
 
     private static Path corruptStateMarker(ReplicaFolder folder) {

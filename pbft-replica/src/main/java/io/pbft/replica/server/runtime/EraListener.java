@@ -183,8 +183,8 @@ final class EraListener implements DriverListener {
         if (cause instanceof VirtualMachineError) {
             context.syncExecutedBatches();
         }
-        if (cause instanceof StorageFailure failure && failure.isDamageOf(StorageFailure.Part.STATE)) {
-            eraStorage.recordStateCorrupt();
+        if (cause instanceof StorageFailure failure) {
+            eraStorage.recordDamage(failure);
         }
         HaltCause.log(context.id, cause);
         // Use a separate thread, because a handler that exits the process waits for this server, which waits for

@@ -117,12 +117,16 @@ final class EraStorage implements AutoCloseable {
         }
     }
 
-    /** Records for the next start that the state is damaged. */
-    void recordStateCorrupt() {
+    /** Records any damage for the next start, which a supervisor may attempt regardless of the exit code. */
+    void recordDamage(StorageFailure cause) {
         try {
-            DirectoryMarkers.setStateCorrupt(directory, true);
+            if (cause.isDamageOf(StorageFailure.Part.STATE)) {
+                DirectoryMarkers.setStateCorrupt(directory, true);
+            } else if (cause.isDamageOf(StorageFailure.Part.JOURNAL)) {
+                DirectoryMarkers.setJournalIncomplete(directory, true);
+            }
         } catch (StorageFailure failure) {
-            LOG.warn("replica {}: cannot record for the next start that the state is damaged", id, failure);
+            LOG.warn("replica {}: cannot record for the next start that its data is damaged", id, failure);
         }
     }
 
