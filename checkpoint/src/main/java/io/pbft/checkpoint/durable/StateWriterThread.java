@@ -31,6 +31,7 @@ final class StateWriterThread {
 
     private final Executor callbackExecutor;
     private final Consumer<StorageFailure> onFailure;
+    private final Consumer<Throwable> failureReporter = this::fail;
     private final LinkedBlockingQueue<Runnable> jobs = new LinkedBlockingQueue<>();
     private final Thread thread;
     private volatile @Nullable StorageFailure failure;
@@ -86,14 +87,15 @@ final class StateWriterThread {
             while (!stopping) {
                 jobs.take().run();
             }
-        } catch (StorageFailure cause) {
-            fail(cause);
         } catch (InterruptedException | RuntimeException | Error cause) {
-            fail(StorageFailure.internal("the state writer thread failed: " + cause, cause));
+            Threads.reportFailure(cause, failureReporter);
         }
     }
 
-    private void fail(StorageFailure cause) {
+    private void fail(Throwable error) {
+        StorageFailure cause = error instanceof StorageFailure known
+                ? known
+                : StorageFailure.internal("the state writer thread failed: " + error, error);
         failure = cause;
         try {
             callbackExecutor.execute(() -> onFailure.accept(cause));

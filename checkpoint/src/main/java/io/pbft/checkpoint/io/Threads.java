@@ -1,8 +1,32 @@
 package io.pbft.checkpoint.io;
 
-/** Waits for threads that use files. */
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.locks.LockSupport;
+import java.util.function.Consumer;
+
+/** Waits for threads that use files, and reports their failures. */
 public final class Threads {
+    private static final int REPORT_ATTEMPTS_MAX = 10;
+    private static final long REPORT_PAUSE_NANOS = TimeUnit.MILLISECONDS.toNanos(100);
+
     private Threads() {}
+
+    /**
+     * Passes a fatal error to {@code reporter}, and repeats that for about a second if the report itself runs out of
+     * memory. Otherwise, a brief shortage would end a thread unnoticed. Create the reporter in advance, because a
+     * lambda also needs memory.
+     */
+    public static void reportFailure(Throwable cause, Consumer<Throwable> reporter) {
+        for (int attempt = 1; attempt < REPORT_ATTEMPTS_MAX; attempt++) {
+            try {
+                reporter.accept(cause);
+                return;
+            } catch (VirtualMachineError again) {
+                LockSupport.parkNanos(REPORT_PAUSE_NANOS);
+            }
+        }
+        reporter.accept(cause);
+    }
 
     /**
      * Waits until {@code thread} has ended, so that its files can be closed safely. An interrupt does not end the wait,

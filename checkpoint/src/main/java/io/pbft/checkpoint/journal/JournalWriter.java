@@ -52,6 +52,7 @@ final class JournalWriter {
     private final SegmentWriter segmentWriter;
     private final Executor callbackExecutor;
     private final Consumer<StorageFailure> onFailure;
+    private final Consumer<Throwable> failureReporter = this::fail;
     private final BlockingQueue<QueueItem> queue = new ArrayBlockingQueue<>(QUEUE_CAPACITY);
 
     /** Null if groups are written on the thread that runs the completions. */
@@ -182,19 +183,25 @@ final class JournalWriter {
     private void runOrFail(IoAction writing) {
         try {
             writing.run();
-        } catch (StorageFailure failure) {
-            fail(failure);
-        } catch (IOException e) {
-            fail(SegmentJournal.failure(directory, "cannot be written", e));
-        } catch (RuntimeException | Error cause) {
-            fail(StorageFailure.internal("the journal writer thread failed: " + cause, cause));
+        } catch (IOException | RuntimeException | Error cause) {
+            Threads.reportFailure(cause, failureReporter);
         }
     }
 
-    private void fail(StorageFailure failure) {
+    private StorageFailure toStorageFailure(Throwable cause) {
+        if (cause instanceof IOException e) {
+            return SegmentJournal.failure(directory, "cannot be written", e);
+        }
+        return cause instanceof StorageFailure failure
+                ? failure
+                : StorageFailure.internal("the journal writer thread failed: " + cause, cause);
+    }
+
+    private void fail(Throwable cause) {
         failed = true;
         // Unblock any thread that is waiting for queue capacity.
         queue.clear();
+        StorageFailure failure = toStorageFailure(cause);
         try {
             callbackExecutor.execute(() -> onFailure.accept(failure));
         } catch (RejectedExecutionException e) {

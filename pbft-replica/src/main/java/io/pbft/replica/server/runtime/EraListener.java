@@ -2,6 +2,7 @@ package io.pbft.replica.server.runtime;
 
 import io.pbft.checkpoint.StateView;
 import io.pbft.checkpoint.StorageFailure;
+import io.pbft.checkpoint.io.Threads;
 import io.pbft.checkpoint.journal.Journal;
 import io.pbft.crypto.PublicKey;
 import io.pbft.protocol.Administrators;
@@ -47,6 +48,8 @@ final class EraListener implements DriverListener {
     private final Consumer<Link> eraEndHandler;
     private final FailureLog failureLog;
     private final BiPredicate<Effect.Execute, OptionalLong> executionRecorder;
+    private final Consumer<Throwable> haltRecorder = this::recordAndLogHalt;
+    private final Consumer<Throwable> haltHandlerStarter = this::startHaltHandler;
 
     /**
      * @param monitoring supplies the monitoring, which is created after the driver
@@ -180,6 +183,15 @@ final class EraListener implements DriverListener {
     public void onHalted(Throwable cause) {
         context.localStatus.recordHalt(cause);
         outbox.stop();
+        try {
+            Threads.reportFailure(cause, haltRecorder);
+        } finally {
+            // Without the handler, the process would stay alive and its supervisor would not restart it.
+            Threads.reportFailure(cause, haltHandlerStarter);
+        }
+    }
+
+    private void recordAndLogHalt(Throwable cause) {
         if (cause instanceof VirtualMachineError) {
             context.syncExecutedBatches();
         }
@@ -187,6 +199,9 @@ final class EraListener implements DriverListener {
             eraStorage.recordDamage(failure);
         }
         HaltCause.log(context.id, cause);
+    }
+
+    private void startHaltHandler(Throwable cause) {
         // Use a separate thread, because a handler that exits the process waits for this server, which waits for
         // the core.
         newDaemonThread(() -> context.options.onHalt().accept(cause), context.threadNamePrefix() + "-halt")
