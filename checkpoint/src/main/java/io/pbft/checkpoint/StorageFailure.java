@@ -1,5 +1,6 @@
 package io.pbft.checkpoint;
 
+import org.jetbrains.annotations.ApiStatus;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -64,12 +65,16 @@ public final class StorageFailure extends RuntimeException {
     }
 
     /** Creates a failure for a writer that ended although its disk reported no error, for example without memory. */
+    @ApiStatus.Internal
+    @SuppressWarnings("exports")
     public static StorageFailure internal(String message, Throwable cause) {
         StorageFailure failure = new StorageFailure(message, null, Condition.INTERNAL);
         failure.initCause(cause);
         return failure;
     }
 
+    @ApiStatus.Internal
+    @SuppressWarnings("exports")
     public boolean isInternal() {
         return condition == Condition.INTERNAL;
     }
