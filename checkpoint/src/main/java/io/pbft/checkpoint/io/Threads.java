@@ -9,6 +9,11 @@ public final class Threads {
     private static final int REPORT_ATTEMPTS_MAX = 10;
     private static final long REPORT_PAUSE_NANOS = TimeUnit.MILLISECONDS.toNanos(100);
 
+    static {
+        // Link the call now, because the class loader needs memory to resolve it.
+        LockSupport.parkNanos(0);
+    }
+
     private Threads() {}
 
     /**

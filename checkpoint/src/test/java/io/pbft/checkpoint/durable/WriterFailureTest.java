@@ -2,9 +2,12 @@ package io.pbft.checkpoint.durable;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.pbft.checkpoint.ChildProcess;
 import io.pbft.checkpoint.StorageFailure;
+import io.pbft.checkpoint.journal.JournalEntry;
 import io.pbft.checkpoint.journal.SegmentJournal;
 import java.nio.file.Path;
+import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Executor;
 import java.util.concurrent.atomic.AtomicBoolean;
@@ -35,15 +38,55 @@ class WriterFailureTest {
     }
 
     @Test
-    void journalWriterReportsItsFailureDespiteASecondOutOfMemoryError(@TempDir Path directory) {
-        try (SegmentJournal journal = SegmentJournal.open(directory, exhaustedOnce, reported::complete)) {
-            assertThat(journal.load()).isEmpty();
-            journal.append(
-                    () -> {
-                        throw firstError;
-                    },
-                    () -> {});
+    void journalWriterReportsItsFailureAfterTheHeapWasFull(@TempDir Path directory) throws Exception {
+        assertThat(ChildProcess.run("true", Child.class, Long.MAX_VALUE, directory)
+                        .otherLines())
+                .anyMatch(line -> line.contains("journal writer thread failed: java.lang.OutOfMemoryError"));
+    }
+
+    /** Fills the heap on the journal's thread, and frees it once that thread has paused or ended. */
+    static final class Child {
+        private static volatile Object[] ballast;
+
+        private Child() {}
+
+        public static void main(String[] args) {
+            CompletableFuture<StorageFailure> failure = new CompletableFuture<>();
+            try (SegmentJournal journal = SegmentJournal.open(Path.of(args[0]), Runnable::run, failure::complete)) {
+                assertThat(journal.load()).isEmpty();
+                Thread writer = Thread.getAllStackTraces().keySet().stream()
+                        .filter(thread -> thread.getName().equals("pbft-journal"))
+                        .findAny()
+                        .orElseThrow();
+                // This first call links the check while there is still memory.
+                assertThat(hasPausedOrEnded(writer)).isFalse();
+                journal.append(Child::fillHeap, () -> {});
+                while (!hasPausedOrEnded(writer)) {
+                    // The wait must not allocate.
+                }
+                ballast = null;
+            }
+            ChildProcess.reports().println(failure.getNow(null));
         }
-        assertThat(reported.getNow(null)).hasCause(firstError);
+
+        private static boolean hasPausedOrEnded(Thread thread) {
+            return thread.getState() == Thread.State.TIMED_WAITING || !thread.isAlive();
+        }
+
+        private static List<JournalEntry> fillHeap() {
+            int length = 1 << 20;
+            while (true) {
+                try {
+                    Object[] more = new Object[length];
+                    more[0] = ballast;
+                    ballast = more;
+                } catch (OutOfMemoryError e) {
+                    if (length == 1) {
+                        throw e;
+                    }
+                    length /= 2;
+                }
+            }
+        }
     }
 }
