@@ -35,10 +35,15 @@ public final class BufferLimit {
 
     /** Returns the account of a new connection. Its bytes are released when the connection closes. */
     public Account openAccount(Channel channel) {
-        return openAccount(channel, () -> closeImmediately(channel));
+        return openAccount(channel, () -> channel.eventLoop().execute(() -> closeImmediately(channel)));
     }
 
-    /** @param close closes the connection on its event loop if it buffers too much */
+    /**
+     * Returns the account of a connection that has its own way to close.
+     *
+     * @param close runs under this limit's lock, on the thread that exceeded the limit. If possible, it should close the
+     *     connection directly, because the event loop may buffer much more before it runs a further task
+     */
     public synchronized Account openAccount(Channel channel, Runnable close) {
         Account account = new Account(channel, close);
         accounts.add(account);
@@ -47,7 +52,7 @@ public final class BufferLimit {
     }
 
     /** Bypasses the HTTP/2 and TLS handlers, which would first try to send a last message. */
-    private static void closeImmediately(Channel channel) {
+    public static void closeImmediately(Channel channel) {
         ChannelHandlerContext first = channel.pipeline().firstContext();
         if (first != null) {
             first.close();
@@ -94,7 +99,7 @@ public final class BufferLimit {
                     largest.channel.remoteAddress(),
                     largest.bytes,
                     bytesMax);
-            largest.channel.eventLoop().execute(largest.close);
+            largest.close.run();
         }
     }
 

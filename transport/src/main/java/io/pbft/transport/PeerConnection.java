@@ -172,7 +172,8 @@ final class PeerConnection extends ByteToMessageDecoder implements InboundConnec
             connections.limitBuffers(peer);
         }
         if (account == null) {
-            account = connections.clientBuffers.openAccount(channel, () -> close(Incident.CLOSED_BUFFERS_FULL));
+            account = connections.clientBuffers.openAccount(
+                    channel, () -> channel.eventLoop().execute(() -> close(Incident.CLOSED_BUFFERS_FULL)));
         }
         account.add(Math.max(bufferedBytes, COALESCE_BYTES) - Math.max(before, COALESCE_BYTES));
     }

@@ -22,7 +22,7 @@ final class Budget {
     }
 
     BufferLimit.Account openAccount(Channel channel) {
-        return limit.openAccount(channel);
+        return limit.openAccount(channel, () -> BufferLimit.closeImmediately(channel));
     }
 
     /** Counts further bytes of a connection, or releases bytes if the number is negative. */
