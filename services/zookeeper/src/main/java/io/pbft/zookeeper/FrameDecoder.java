@@ -15,16 +15,26 @@ final class FrameDecoder extends ByteToMessageDecoder {
     /** The frame limit, which follows ZooKeeper's default {@code jute.maxbuffer}. */
     private static final int FRAME_BYTES_MAX = 0xfffff - 1;
 
+    /** Pausing the socket is not enough, because one read can contain thousands of requests for large nodes. */
+    boolean paused;
+
     private boolean awaitingFirstFrame = true;
 
-    /** Returns the memory that an incomplete frame occupies. */
+    /** Returns the memory of the input that has not been decoded. */
     int bufferedBytes() {
         return internalBuffer().capacity();
     }
 
+    /** Unlike the inherited method, does not request more data if nothing was decoded, since reading may be paused. */
+    @Override
+    public void channelReadComplete(ChannelHandlerContext context) {
+        discardSomeReadBytes();
+        context.fireChannelReadComplete();
+    }
+
     @Override
     protected void decode(ChannelHandlerContext context, ByteBuf in, List<Object> out) {
-        if (in.readableBytes() < Integer.BYTES) {
+        if (paused || in.readableBytes() < Integer.BYTES) {
             return;
         }
         int length = in.getInt(in.readerIndex());

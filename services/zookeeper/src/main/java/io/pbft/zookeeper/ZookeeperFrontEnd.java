@@ -283,7 +283,7 @@ public final class ZookeeperFrontEnd implements AutoCloseable {
         ClientSocket(long number, Channel channel) {
             this.number = number;
             this.channel = channel;
-            this.account = buffers.openAccount(channel);
+            this.account = buffers.openAccount(channel, () -> BufferLimit.closeImmediately(channel));
         }
 
         void send(ByteBuffer data) {
@@ -307,7 +307,22 @@ public final class ZookeeperFrontEnd implements AutoCloseable {
 
         private void updateReading() {
             boolean full = core.isConnectionFull(number) || requestBytes >= REQUEST_BYTES_MAX;
-            channel.config().setAutoRead(!closeAfterFlush && channel.isWritable() && !full);
+            boolean wasPaused = decoder.paused;
+            decoder.paused = closeAfterFlush || !channel.isWritable() || full;
+            if (decoder.paused) {
+                channel.config().setAutoRead(false);
+            } else if (wasPaused) {
+                loop.execute(this::resumeReading);
+            }
+        }
+
+        /** Decodes the buffered input first, so that it cannot grow with each pause. */
+        private void resumeReading() {
+            if (channel.isActive()) {
+                channel.pipeline().fireChannelRead(Unpooled.EMPTY_BUFFER);
+                channel.config().setAutoRead(!decoder.paused);
+                channel.pipeline().fireChannelReadComplete();
+            }
         }
 
         @Override

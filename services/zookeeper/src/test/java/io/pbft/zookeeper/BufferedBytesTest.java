@@ -68,8 +68,12 @@ class BufferedBytesTest {
     }
 
     private static Socket openSession() throws IOException {
+        return openSession(frontEnd);
+    }
+
+    private static Socket openSession(ZookeeperFrontEnd server) throws IOException {
         Socket socket =
-                new Socket(InetAddress.getLoopbackAddress(), frontEnd.address().getPort());
+                new Socket(InetAddress.getLoopbackAddress(), server.address().getPort());
         socket.setSoTimeout(60_000);
         call(socket, new JuteWriter().i32(0).i64(0).i32(40_000).i64(0).buffer(Optional.empty()));
         return socket;
@@ -83,6 +87,38 @@ class BufferedBytesTest {
             bytes = BUFFERS.totalBytes();
         } while ((bytes < least || bytes > most) && System.nanoTime() - deadline < 0);
         assertThat(bytes).isBetween(least, most);
+    }
+
+    /** Creates a node of 100,000 bytes, and returns the request that reads it. */
+    private static JuteWriter createLargeNode(Socket socket, String path) throws IOException {
+        JuteWriter create = new JuteWriter().i32(1).i32(CREATE).string(path);
+        create.buffer(Optional.of(Bytes.wrap(new byte[100_000])));
+        call(
+                socket,
+                create.acl(List.of(new Acl(31, new Id(Id.WORLD, "anyone")))).i32(0));
+        return new JuteWriter().i32(2).i32(GET_DATA).string(path).bool(false);
+    }
+
+    private static void pipeline(Socket socket, JuteWriter request, int count) throws IOException {
+        ByteArrayOutputStream requests = new ByteArrayOutputStream();
+        for (int i = 0; i < count; i++) {
+            requests.writeBytes(encode(request));
+        }
+        socket.getOutputStream().write(requests.toByteArray());
+    }
+
+    @Test
+    void pipelinedReadsMayReturnMoreThanTheLimit() throws IOException {
+        InetSocketAddress any = new InetSocketAddress(InetAddress.getLoopbackAddress(), 0);
+        try (ZookeeperFrontEnd roomy = ZookeeperFrontEnd.start(cluster.clientConfig(0), any, new BufferLimit(6 << 20));
+                Socket reader = openSession(roomy)) {
+            pipeline(reader, createLargeNode(reader, "/b"), 500);
+            DataInputStream in = new DataInputStream(reader.getInputStream());
+            for (int i = 0; i < 500; i++) {
+                assertThat(in.readNBytes(in.readInt()).length).isGreaterThan(100_000);
+            }
+            assertThat(call(reader, new JuteWriter().i32(-2).i32(PING))).isNotEmpty();
+        }
     }
 
     @Test
@@ -101,17 +137,8 @@ class BufferedBytesTest {
     void clientWithTooManyUnsentRepliesIsDisconnectedAndOthersContinue() throws IOException {
         try (Socket other = openSession();
                 Socket hoarder = openSession()) {
-            JuteWriter create = new JuteWriter().i32(1).i32(CREATE).string("/a");
-            create.buffer(Optional.of(Bytes.wrap(new byte[100_000])));
-            call(
-                    other,
-                    create.acl(List.of(new Acl(31, new Id(Id.WORLD, "anyone")))).i32(0));
-            JuteWriter read = new JuteWriter().i32(2).i32(GET_DATA).string("/a").bool(false);
-            ByteArrayOutputStream reads = new ByteArrayOutputStream();
-            for (int i = 0; i < 20; i++) {
-                reads.writeBytes(encode(read));
-            }
-            hoarder.getOutputStream().write(reads.toByteArray());
+            JuteWriter read = createLargeNode(other, "/a");
+            pipeline(hoarder, read, 20);
 
             assertThat(hoarder.getInputStream().readNBytes(2_000_000).length).isLessThan(1_000_000);
             assertThat(call(other, read).length).isGreaterThan(100_000);

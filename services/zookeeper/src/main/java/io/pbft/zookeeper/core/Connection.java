@@ -14,6 +14,9 @@ final class Connection {
     /** Reading from a connection stops while it has this many outstanding requests. */
     static final int REQUESTS_MAX = 1_000;
 
+    /** The outstanding requests that a connection may pipeline even if the queue of writes is half full. */
+    private static final int LIGHT_LOAD_BYTES = 16 << 10;
+
     /** The memory of a request's objects, without its frame. */
     static final int REQUEST_OVERHEAD_BYTES = 128;
 
@@ -115,6 +118,11 @@ final class Connection {
             bytes += REQUEST_OVERHEAD_BYTES + frame.length;
         }
         return bytes;
+    }
+
+    /** A client that waits for each reply is never a heavy load, so that its pings are always read. */
+    boolean isHeavyLoad() {
+        return requests.size() > 1 && requestBytes() > LIGHT_LOAD_BYTES;
     }
 
     boolean isFull() {

@@ -136,7 +136,7 @@ public final class FrontEnd {
     /** Returns whether reading from a connection should pause, because it has too many outstanding requests. */
     public boolean isConnectionFull(long connection) {
         Connection from = connections.get(connection);
-        return from != null && from.isFull();
+        return from != null && (from.isFull() || (writes.isHalfFull() && from.isHeavyLoad()));
     }
 
     /** Returns the memory of a connection's outstanding requests. */

@@ -36,7 +36,15 @@ final class WriteQueue {
 
     /** Writes outlive their connections, so the limits of the connections do not bound this queue. */
     boolean isFull() {
-        return queuedBytes + (long) queuedWrites.size() * Connection.REQUEST_OVERHEAD_BYTES > bytesMax;
+        return memoryBytes() > bytesMax;
+    }
+
+    boolean isHalfFull() {
+        return memoryBytes() > bytesMax / 2;
+    }
+
+    private long memoryBytes() {
+        return queuedBytes + (long) queuedWrites.size() * Connection.REQUEST_OVERHEAD_BYTES;
     }
 
     /** @param bytes the size that {@link TreeRequest#sizeOf} returned */

@@ -96,6 +96,25 @@ class FrontEndTest {
     }
 
     @Test
+    void pipeliningWritersPauseBeforeTheQueueDisconnectsAnyClient() {
+        FrontEndDriver small = new FrontEndDriver(1_000_000);
+        List<Long> writers = Stream.generate(small::openSession).limit(4).toList();
+        long occasional = small.openSession();
+        Bytes data = Bytes.wrap(new byte[10_000]);
+        for (long writer : writers) {
+            while (!small.frontEnd.isConnectionFull(writer) && small.closed.isEmpty()) {
+                small.deliver(writer, setData("/absent", data));
+            }
+        }
+        small.deliver(occasional, setData("/absent", data.concat(data)));
+
+        assertThat(small.closed).isEmpty();
+        assertThat(small.frontEnd.isConnectionFull(occasional)).isFalse();
+        small.settle();
+        assertThat(writers).allMatch(small::hasReply).noneMatch(small.frontEnd::isConnectionFull);
+    }
+
+    @Test
     void truncatedSyncFailsOnlyThatRequest() {
         assertThat(error(driver.request(Opcodes.SYNC))).isEqualTo(Errors.MARSHALLING_ERROR);
         assertThat(error(create("/a", OPEN))).isZero();
