@@ -27,7 +27,7 @@ final class Tidy {
             Map.entry("pbft-client", List.of("client", "transport", "protocol", "crypto")),
             Map.entry("simulator", with("simulator")),
             Map.entry("integrations/pbft-testing", with("testing", "simulator")),
-            Map.entry("services/zookeeper", with("zookeeper")),
+            Map.entry("services/zookeeper", with("zookeeper", "testing")),
             Map.entry("services/etcd", with("etcd", "testing", "simulator")),
             Map.entry("services/guest", with("guest", "testing", "simulator")),
             Map.entry("support", with("support")),
