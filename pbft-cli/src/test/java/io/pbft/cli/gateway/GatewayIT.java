@@ -205,6 +205,39 @@ class GatewayIT {
     }
 
     @Test
+    void simultaneousLargeResponsesDoNotExhaustTheHeap(@TempDir Path data) throws Exception {
+        // JSON needs six bytes for each of these control characters.
+        byte[] request = ("POST /v1/services/echo/operations HTTP/1.1\r\nHost: localhost\r\nIdempotency-Key: large\r\n"
+                        + "Content-Type: application/octet-stream\r\nContent-Length: 50000\r\n\r\n"
+                        + "\1".repeat(50_000))
+                .getBytes(StandardCharsets.US_ASCII);
+        List<Socket> callers = new ArrayList<>();
+        try (PbftProcess gateway =
+                start("export _JAVA_OPTIONS='-Xmx64m -XX:+ExitOnOutOfMemoryError'", "--data", data)) {
+            cluster.gate = new CompletableFuture<>();
+            CompletableFuture<HttpResponse<String>> blocker = count(3_000_000);
+            Eventually.holds("the replicas wait", () -> cluster.gate.getNumberOfDependents() >= 3);
+            for (int i = 0; i < 300; i++) {
+                callers.add(new Socket(InetAddress.getLoopbackAddress(), port));
+                callers.get(i).getOutputStream().write(request);
+            }
+            Eventually.holds("all callers are connected", () -> get("/metrics").contains("connections 302.0"));
+            cluster.gate.complete(null);
+
+            assertThat(callers.get(0).getInputStream().readNBytes(12))
+                    .asString()
+                    .as(gateway::err)
+                    .isEqualTo("HTTP/1.1 200");
+            assertThat(count(3_000_000).join().body()).isEqualTo(blocker.join().body());
+        } finally {
+            cluster.gate.complete(null);
+            for (Socket caller : callers) {
+                caller.close();
+            }
+        }
+    }
+
+    @Test
     @Tag("long")
     void tenThousandWaitingRequestsNeedNoThreadsAndHideNoOutcome(@TempDir Path data) throws Exception {
         assumeThat(shell(data, "ulimit -n 14000 && cd /proc/self/task")).isEmpty();

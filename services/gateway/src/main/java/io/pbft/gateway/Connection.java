@@ -131,7 +131,7 @@ final class Connection extends ChannelInboundHandlerAdapter {
             account.add(currentHeadBytes);
             Exchange started = new Exchange(channel, budget, account, request, this::restartDeadline);
             current = started;
-            started.finished.thenRun(this::advance);
+            started.finished.thenRunAsync(this::advance, channel.eventLoop());
             routes.accept(started);
         }
         if (part.message() instanceof HttpContent content && current != null) {

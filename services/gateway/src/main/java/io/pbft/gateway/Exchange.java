@@ -227,13 +227,19 @@ final class Exchange {
 
     void send(int code, String type, String text) {
         ByteBuf body = encode(text);
-        onEventLoop(written -> {
+        Consumer<CompletableFuture<Void>> respond = written -> {
             if (!status.isDone()) {
                 HttpUtil.setContentLength(response, body.readableBytes());
                 writeHead(code, type);
                 write(new DefaultLastHttpContent(body), written);
             }
-        });
+        };
+        if (channel.eventLoop().inEventLoop() && received) {
+            // The budget counts only written responses, so large ones must not accumulate in the loop's queue.
+            respond.accept(new CompletableFuture<>());
+        } else {
+            onEventLoop(respond);
+        }
     }
 
     /**

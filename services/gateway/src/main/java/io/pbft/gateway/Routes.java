@@ -19,6 +19,7 @@ import java.util.Set;
 import java.util.TreeSet;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.Executor;
 import java.util.concurrent.Future;
 import java.util.concurrent.ThreadPoolExecutor;
 import java.util.concurrent.TimeUnit;
@@ -104,10 +105,14 @@ public final class Routes {
         }
     }
 
-    /** Continues a request on the event loop once the future is complete. */
+    /**
+     * Continues a request on the event loop once the future is complete. A stored outcome is used immediately, because
+     * the budget would not count it while it waited.
+     */
     private static <T> void after(Exchange exchange, CompletableFuture<T> future, Consumer<T> step) {
-        var unused = future.whenCompleteAsync(
-                (value, failure) -> run(exchange, () -> step.accept(future.join())), exchange.eventLoop());
+        Executor executor = future.isDone() ? Runnable::run : exchange.eventLoop();
+        var unused =
+                future.whenCompleteAsync((value, failure) -> run(exchange, () -> step.accept(future.join())), executor);
     }
 
     private void route(Exchange exchange) {
