@@ -49,8 +49,10 @@ record LocalFounding(LocalConsortium consortium, CommandRunner commands) {
     private void runFounders(List<String> names, ClusterDirectory.Layout layout, List<Path> jars, Path mail)
             throws IOException {
         DurableFiles.createDirectories(consortium.jars());
-        List<String> build = new ArrayList<>(
-                List.of("--threshold=" + (names.size() / 2 + 1), "--parameter=ledger=" + (layout.ledger() ? 1 : 0)));
+        List<String> build = new ArrayList<>(List.of(
+                "--accept-risks",
+                "--threshold=" + (names.size() / 2 + 1),
+                "--parameter=ledger=" + (layout.ledger() ? 1 : 0)));
         for (Path jar : jars) {
             // The digest in the name keeps a later build with the same file name from replacing this jar.
             JarVersion version = ServiceFiles.readPinned(jar).version();

@@ -6,10 +6,12 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import io.pbft.cli.Main;
 import io.pbft.cli.cluster.ClusterDirectory;
 import io.pbft.cli.support.CommandRunner;
+import io.pbft.cli.support.EnvironmentDefaults;
 import io.pbft.support.Exit;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
+import java.util.Map;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
@@ -28,6 +30,21 @@ class LocalFoundingTest {
         assertThat(dir.toFile().list()).containsExactly("notes.txt");
 
         new LocalFounding(consortium, Main::run).found(names, layout, List.of());
+        assertThat(consortium.marker()).exists();
+    }
+
+    @Test
+    void strictVariableAllowsADevelopmentClusterOfTwoOrganizations(@TempDir Path dir) throws Exception {
+        LocalConsortium consortium = new LocalConsortium(dir);
+        CommandRunner strict = (out, err, words) -> Main.commandLine(words)
+                .setDefaultValueProvider(new EnvironmentDefaults(Map.of("PBFT_STRICT", "1")::get))
+                .setOut(out)
+                .setErr(err)
+                .execute(words);
+
+        new LocalFounding(consortium, strict)
+                .found(List.of("acme", "birch"), ClusterDirectory.Layout.of(4, 1, "127.0.0.1", 7_000), List.of());
+
         assertThat(consortium.marker()).exists();
     }
 }
