@@ -1,6 +1,7 @@
 package io.pbft.cli;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
 import io.pbft.cli.cluster.ClusterDirectory;
 import io.pbft.protocol.ClusterConfig;
@@ -18,7 +19,10 @@ import java.util.List;
 import java.util.regex.Pattern;
 import java.util.stream.Stream;
 import java.util.zip.Adler32;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.condition.EnabledOnOs;
+import org.junit.jupiter.api.condition.OS;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
@@ -60,6 +64,38 @@ class RiskGuardsTest {
 
         assertThat(run.err()).startsWith("Warning: ");
         assertThat(run.exit()).isZero();
+    }
+
+    /** Runs a command with captured output, as {@code pbft up} and the trials do. */
+    static final class CapturingProgram {
+        private CapturingProgram() {}
+
+        public static void main(String[] args) {
+            System.exit(CommandRun.of((Object[]) args).exit());
+        }
+    }
+
+    @Test
+    @Tag("slow")
+    @EnabledOnOs(OS.LINUX)
+    void commandAsksOnATerminalOnlyIfItsOutputIsNotCaptured() throws Exception {
+        assumeTrue(Files.isExecutable(Path.of("/usr/bin/script")));
+
+        assertThat(initOnATerminal(Main.class).out()).contains("Continue? [y/N]", "Nothing was changed");
+        assertThat(initOnATerminal(CapturingProgram.class).exit()).isZero();
+    }
+
+    private PbftProcess.Result initOnATerminal(Class<?> program) throws Exception {
+        String command = "exec '%s/bin/java' -cp '%s' '%s' init --dir '%s'"
+                .formatted(
+                        System.getProperty("java.home"),
+                        System.getProperty("java.class.path"),
+                        program.getName(),
+                        temp.resolve("cluster"));
+        Path file = Files.writeString(temp.resolve("init.sh"), command);
+        try (PbftProcess process = PbftProcess.shell("echo n | script -qec \"sh '" + file + "'\" /dev/null")) {
+            return process.result();
+        }
     }
 
     @Test

@@ -94,8 +94,10 @@ public final class RiskOptions {
                         + " without authentication. Listen on 127.0.0.1, or restrict the port with a firewall.");
     }
 
+    /** A caller that captures the command's output would also hide the question from the user. */
     private boolean mayAsk() {
-        return TerminalText.isInteractive()
+        return spec.commandLine().getOut() instanceof StandardOutput
+                && TerminalText.isInteractive()
                 && !spec.commandLine().getParseResult().hasMatchedOption("--json")
                 && !spec.commandLine().getParseResult().matchedOptionValue("--dry-run", false);
     }
