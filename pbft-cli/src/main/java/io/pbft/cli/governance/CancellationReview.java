@@ -1,10 +1,12 @@
 package io.pbft.cli.governance;
 
 import com.fasterxml.jackson.databind.JsonNode;
+import io.pbft.cli.support.RiskOptions;
 import io.pbft.client.admin.AdminClient;
 import io.pbft.protocol.ClusterConfig;
 import io.pbft.protocol.governance.Action;
 import io.pbft.protocol.governance.Proposal;
+import java.io.PrintWriter;
 import java.util.List;
 import java.util.Optional;
 import java.util.stream.Collectors;
@@ -31,7 +33,7 @@ public final class CancellationReview {
     }
 
     /** Returns whether the cancellation is the proposal's purpose, as with {@code pbft member cancel}. */
-    static boolean onlyCancels(Proposal proposal, ClusterConfig cluster) {
+    private static boolean onlyCancels(Proposal proposal, ClusterConfig cluster) {
         return proposal.actions()
                 .equals(List.of(new Action.SetThreshold(cluster.charter().threshold())));
     }
@@ -43,6 +45,16 @@ public final class CancellationReview {
                 : admin.waitingProposal()
                         .filter(waiting ->
                                 !waiting.equals(proposal) && waiting.charterId().equals(proposal.charterId()));
+    }
+
+    /** Confirms the cancellation of {@code waiting}, unless that is the purpose of {@code proposal}. */
+    static void confirm(
+            Proposal waiting, Proposal proposal, ClusterConfig cluster, RiskOptions risks, PrintWriter err) {
+        if (onlyCancels(proposal, cluster)) {
+            err.println("Note: " + effect(waiting));
+        } else {
+            risks.confirm(List.of(effect(waiting)));
+        }
     }
 
     static String effect(Proposal waiting) {

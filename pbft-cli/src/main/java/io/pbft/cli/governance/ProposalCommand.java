@@ -274,14 +274,13 @@ public final class ProposalCommand extends CommandGroup {
             try (AdminClient admin = own.connect()) {
                 ClusterConfig cluster = admin.activeEra();
                 risks.confirm(new OnlineReview(admin, cluster, own).submissionRisks(proposal));
-                own.confirmLedgerGaps(
-                        cluster, proposal, risks, spec.commandLine().getErr());
+                PrintWriter err = spec.commandLine().getErr();
+                own.confirmLedgerGaps(cluster, proposal, risks, err);
                 if (proposal.kind() == Action.Kind.ERA) {
-                    MarginWarning.print(
-                            cluster, own.probe(cluster), spec.commandLine().getErr());
+                    MarginWarning.print(cluster, own.probe(cluster), err);
                 }
                 Optional<Proposal> cancelled = CancellationReview.cancelledBy(admin, proposal);
-                risks.confirm(cancelled.map(CancellationReview::effect).stream().toList());
+                cancelled.ifPresent(waiting -> CancellationReview.confirm(waiting, proposal, cluster, risks, err));
                 ProposalResult result = admin.submit(proposal, approvals);
                 if (proposal.kind() == Action.Kind.ERA) {
                     new AwaitedProposal(dir.clusterDirectory())

@@ -20,6 +20,7 @@ import io.pbft.protocol.membership.Members;
 import io.pbft.support.CliException;
 import io.pbft.support.Exit;
 import io.pbft.support.text.Json;
+import java.io.PrintWriter;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -151,16 +152,10 @@ public final class ProposeOptions {
             OnlineReview online = new OnlineReview(admin, cluster, own());
             printReview(proposal, cluster, online.currentConfig(proposal));
             risks.confirm(online.heapRisks(proposal));
+            PrintWriter err = spec.commandLine().getErr();
             CancellationReview.cancelledBy(admin, proposal)
-                    .map(CancellationReview::effect)
-                    .ifPresent(effect -> {
-                        if (CancellationReview.onlyCancels(proposal, cluster)) {
-                            spec.commandLine().getErr().println("Note: " + effect);
-                        } else {
-                            risks.confirm(List.of(effect));
-                        }
-                    });
-            own().confirmLedgerGaps(cluster, proposal, risks, spec.commandLine().getErr());
+                    .ifPresent(waiting -> CancellationReview.confirm(waiting, proposal, cluster, risks, err));
+            own().confirmLedgerGaps(cluster, proposal, risks, err);
             return proposal;
         }
     }

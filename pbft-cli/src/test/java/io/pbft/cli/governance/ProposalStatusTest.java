@@ -133,6 +133,21 @@ class ProposalStatusTest {
     }
 
     @Test
+    void strictCommandsPassADeliberateCancellation() throws Exception {
+        Path addition = pass(propose("member add --host 127.0.0.1 --port " + PORTS.get(4) + " --public-key "
+                + orgs.run("acme", "key generate")));
+        orgs.run("acme", "config");
+        Path cancel = propose("member cancel --strict");
+        Path approval = orgs.mail(orgs.run("acme", "proposal approve --strict", cancel));
+
+        CommandRun submission = orgs.attempt("acme", "proposal submit --strict", cancel, approval);
+
+        assertThat(submission.err()).contains("Note: This proposal cancels the accepted, waiting proposal");
+        assertThat(submission.exit()).isZero();
+        assertThat(status(addition)).isEqualTo("stale");
+    }
+
+    @Test
     void waitFailsIfADifferentProposalAddsTheSameReplica() throws Exception {
         String replica =
                 " --host 127.0.0.1 --port " + PORTS.get(5) + " --public-key " + orgs.run("acme", "key generate");
