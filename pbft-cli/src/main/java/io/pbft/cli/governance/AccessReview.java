@@ -170,7 +170,8 @@ public final class AccessReview {
         if (rights.prefixes().isEmpty()) {
             text.riskIf(
                     widens,
-                    "A client without a prefix can " + verbs(rights) + ALL_DATA + " To restrict it, pass --prefix.");
+                    "A client without a prefix can " + verbs(rights) + ALL_DATA
+                            + " To restrict a new client or grant, pass --prefix.");
         } else if (!lastConfig.has("registered")) {
             text.note("The prefixes may cover the data of other organizations. To check, run 'pbft config' first.");
         }
