@@ -41,8 +41,7 @@ class JarRisksTest {
 
     @Test
     void omittedOptionsAreNamedEvenIfOneReplicaHidesThem() {
-        assertThat(risks(NEXT, DEFAULT, CUSTOM, CUSTOM).toString())
-                .contains("--max-steps 50000000", "--max-depth 100");
+        assertThat(risks(NEXT, DEFAULT, CUSTOM, CUSTOM).toString()).contains("--max-steps 50000000", "--max-depth 100");
     }
 
     @Test
