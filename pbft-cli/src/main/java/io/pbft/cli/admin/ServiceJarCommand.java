@@ -1,6 +1,5 @@
 package io.pbft.cli.admin;
 
-import com.fasterxml.jackson.databind.JsonNode;
 import io.pbft.audit.determinism.JarScan;
 import io.pbft.cli.governance.ProposeOptions;
 import io.pbft.cli.service.JarRisks;
@@ -54,10 +53,7 @@ abstract class ServiceJarCommand implements Callable<Integer> {
             JarChanges changes = new JarChanges(session);
             Action.ChangeJar change = direct.apply(changes);
             Quorum quorum = session.activeConfig(session.eraStatus()).quorum();
-            JsonNode known = JarRisks.save(changes.reports(), quorum, Json.object());
-            JarRisks.note(change, known)
-                    .ifPresent(note -> spec.commandLine().getErr().println("Note: " + note));
-            proposal.risks().confirm(JarRisks.of(change, known));
+            proposal.risks().confirm(JarRisks.of(change, JarRisks.save(changes.reports(), quorum, Json.object())));
             changes.apply(change, options.dryRun());
             result = ServiceReport.Entry.of(change.next());
         }

@@ -312,7 +312,6 @@ final class ProposalReview {
             text.jar(change.next());
             text.featureLevel(JarRisks.featureLevel(lastConfig));
             JarRisks.of(change, lastConfig).forEach(text::risk);
-            JarRisks.note(change, lastConfig).ifPresent(text::note);
             change.limits().ifPresent(limits -> text.value("limits", limits.describe()));
             if (change.limits()
                     .filter(limits -> limits.steps() > WorkLimits.DEFAULT.steps())

@@ -15,7 +15,6 @@ import io.pbft.protocol.service.rules.JarBehavior;
 import java.util.ArrayList;
 import java.util.Collections;
 import java.util.List;
-import java.util.Optional;
 import java.util.stream.Stream;
 
 /** Compares an activation with the version that it replaces, because a version inherits none of its options. */
@@ -62,9 +61,13 @@ public final class JarRisks {
                     + " longer. To keep the price, pass --min-steps "
                     + before.path("minSteps").asInt() + ".");
         }
-        if (!before.path("optedOut").asBoolean() && !change.confirmsOutcomes()) {
-            risks.add("The activation turns the confirmation of outcomes off, so a jar that is not"
-                    + " deterministic can lose acknowledged writes.");
+        if (before.path("optedOut").asBoolean() == change.confirmsOutcomes()) {
+            risks.add(
+                    change.confirmsOutcomes()
+                            ? "The activation turns the confirmation of outcomes back on, which delays every reply."
+                                    + " To keep it off, pass --no-confirm-outcomes."
+                            : "The activation turns the confirmation of outcomes off, so a jar that is not"
+                                    + " deterministic can lose acknowledged writes.");
         }
         if (!before.isMissingNode()
                 && !JarBehavior.FIXED_ENVIRONMENT.appliesAt(before.path("level").asInt())
@@ -75,15 +78,6 @@ public final class JarRisks {
                     + " Run 'pbft service try' on a new backup.");
         }
         return risks;
-    }
-
-    /** Returns a note if the change confirms outcomes again. That is no risk, because it costs only latency. */
-    public static Optional<String> note(Action.ChangeJar change, JsonNode config) {
-        JsonNode before = config.path("jarRules").path(change.next().service());
-        return !change.next().isRetired() && before.path("optedOut").asBoolean() && change.confirmsOutcomes()
-                ? Optional.of("The activation turns the confirmation of outcomes back on, which delays every reply."
-                        + " To keep it off, pass --no-confirm-outcomes.")
-                : Optional.empty();
     }
 
     /** Returns the feature level in a configuration that {@link #save} has completed. */

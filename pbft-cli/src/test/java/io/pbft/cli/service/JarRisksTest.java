@@ -41,12 +41,8 @@ class JarRisksTest {
 
     @Test
     void omittedOptionsAreNamedEvenIfOneReplicaHidesThem() {
-        assertThat(risks(NEXT, DEFAULT, CUSTOM, CUSTOM).toString()).contains("--max-steps 50000000", "--max-depth 100");
-    }
-
-    @Test
-    void returnToConfirmedOutcomesIsNoRisk() {
-        assertThat(risks(NEXT.withLimits(CUSTOM.limits()), CUSTOM, CUSTOM)).isEmpty();
+        assertThat(risks(NEXT, DEFAULT, CUSTOM, CUSTOM).toString())
+                .contains("--max-steps 50000000", "--max-depth 100", "--no-confirm-outcomes");
     }
 
     @Test
