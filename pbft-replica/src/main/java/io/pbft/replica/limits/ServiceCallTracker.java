@@ -60,12 +60,12 @@ public final class ServiceCallTracker {
 
     /** Returns the named services that an operation calls, with one element for each part of a bundle. */
     public static List<String> servicesOf(Bytes operation) {
-        if (operation.isEmpty() || (operation.get(0) != Service.NAMED && !Bundle.is(operation))) {
-            return List.of();
+        if (!Bundle.is(operation)) {
+            String name = serviceOf(operation);
+            return name.isEmpty() ? List.of() : List.of(name);
         }
         try {
-            List<Bytes> parts = Bundle.is(operation) ? Bundle.operations(operation) : List.of(operation);
-            return parts.stream()
+            return Bundle.operations(operation).stream()
                     .map(ServiceCallTracker::serviceOf)
                     .filter(name -> !name.isEmpty())
                     .toList();

@@ -6,7 +6,9 @@ import io.pbft.crypto.Bytes;
 import io.pbft.replica.core.replicated.SystemEntry;
 import java.util.ArrayList;
 import java.util.Comparator;
+import java.util.HashMap;
 import java.util.List;
+import java.util.Map;
 import java.util.Optional;
 import java.util.TreeMap;
 import java.util.stream.Stream;
@@ -25,7 +27,7 @@ public final class ConfirmedState {
     public record View(long seq, long timeMillis, StateView state) {}
 
     /** The agreed time and the values before a batch. */
-    private record Undo(long timeMillis, TreeMap<Bytes, Optional<Bytes>> values) {}
+    private record Undo(long timeMillis, Map<Bytes, Optional<Bytes>> values) {}
 
     private final StateStore store;
 
@@ -53,7 +55,7 @@ public final class ConfirmedState {
     public void onBatchStarted(long seq, long batchMillis, boolean needsConfirmation, long firstHeldSeq) {
         discardBefore(needsConfirmation ? firstHeldSeq : Long.MAX_VALUE);
         if (needsConfirmation) {
-            batches.put(seq, new Undo(timeMillis, new TreeMap<>()));
+            batches.put(seq, new Undo(timeMillis, new HashMap<>()));
             merged.clear();
         }
         timeMillis = batchMillis;

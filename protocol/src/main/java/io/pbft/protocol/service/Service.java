@@ -1,7 +1,6 @@
 package io.pbft.protocol.service;
 
 import io.pbft.crypto.Bytes;
-import java.util.regex.Pattern;
 
 /**
  * The definition of a service, shared by its state machine and its clients.
@@ -18,7 +17,6 @@ public final class Service<Q, R> {
     public static final byte NAMED = (byte) 0xFF;
 
     private static final int NAME_CHARS_MAX = 32;
-    private static final Pattern NAME_PATTERN = Pattern.compile("[a-z0-9-]{1," + NAME_CHARS_MAX + "}");
 
     private final String name;
     private final Bytes prefix;
@@ -79,9 +77,17 @@ public final class Service<Q, R> {
             return key;
         }
         int end = 2 + Byte.toUnsignedInt(key.get(1));
-        boolean named = end <= key.size()
-                && NAME_PATTERN.matcher(key.slice(2, end).toUtf8()).matches();
-        return named ? key.slice(end, key.size()) : key;
+        return end <= key.size() && isName(key.view(2, end)) ? key.slice(end, key.size()) : key;
+    }
+
+    /** Avoids a regular expression, because a replica checks the name of every operation. */
+    private static boolean isName(Bytes name) {
+        boolean valid = !name.isEmpty() && name.size() <= NAME_CHARS_MAX;
+        for (int i = 0; valid && i < name.size(); i++) {
+            byte next = name.get(i);
+            valid = (next >= 'a' && next <= 'z') || (next >= '0' && next <= '9') || next == '-';
+        }
+        return valid;
     }
 
     /**
@@ -90,7 +96,7 @@ public final class Service<Q, R> {
      * @throws IllegalArgumentException if the name is invalid
      */
     public static Bytes prefix(String name) {
-        if (!NAME_PATTERN.matcher(name).matches()) {
+        if (!isName(Bytes.utf8(name))) {
             throw new IllegalArgumentException("a service is named by 1 to " + NAME_CHARS_MAX
                     + " letters from a to z, digits and hyphens, not by \"" + name + "\"");
         }
