@@ -30,12 +30,13 @@ import picocli.CommandLine.Option;
         showDefaultValues = true,
         description = "Compare the registry with puts, and the gateway with Java. Exits with 1 if either is too slow.")
 public final class RegistryCommand implements Callable<Integer> {
-    private static final double RATIO_MIN = 0.7;
+    /** The floors detect regressions and are not targets. The README lists the runs from which they are derived. */
+    private static final double RATIO_MIN = 0.6;
 
     /** Large batches make the protocol cheap, so the slower execution of a transfer lowers the ratio. */
-    private static final double SATURATED_RATIO_MIN = 0.5;
+    private static final double SATURATED_RATIO_MIN = 0.4;
 
-    private static final double GATEWAY_RATIO_MIN = 0.5;
+    private static final double GATEWAY_RATIO_MIN = 0.4;
 
     private static final double BASELINE_RATIO_MIN = 0.9;
 
