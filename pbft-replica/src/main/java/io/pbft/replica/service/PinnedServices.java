@@ -66,13 +66,21 @@ public final class PinnedServices {
         this.store = store;
     }
 
-    /** Internal. Returns the jars that can run here, including loaded ones whose files are gone. Thread-safe. */
+    /**
+     * Internal. Returns the jars that can run here: those in the store, and those that are loaded or active although their
+     * files are gone. Thread-safe.
+     */
     @ApiStatus.Internal
     @SuppressWarnings("exports")
-    public List<JarVersion> availableJars() {
+    public List<JarVersion> availableJars(List<JarVersion> active) {
         List<JarVersion> stored = store.versions();
         archive.ifPresent(store::copyTo);
-        return Stream.concat(jarsInUse.stream().filter(jar -> !jar.isRetired()), stored.stream())
+        List<JarVersion> loaded = jarsInUse;
+        // A jar is loaded only some time after its activation, and an operator may have overwritten its file by then.
+        Stream<JarVersion> kept = active.stream()
+                .filter(jar -> !jar.isRetired() && !loaded.contains(jar) && !stored.contains(jar) && holds(jar));
+        return Stream.of(loaded.stream().filter(jar -> !jar.isRetired()), kept, stored.stream())
+                .flatMap(jars -> jars)
                 .filter(jar -> !broken.containsKey(jar))
                 .distinct()
                 .toList();

@@ -1,5 +1,6 @@
 package io.pbft.replica.driver;
 
+import static java.nio.file.StandardCopyOption.REPLACE_EXISTING;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
@@ -238,7 +239,9 @@ class PinnedServicesTest {
         services.preload(List.of(first.version(), late.version()), Map.of());
         jars.add(late);
         services.preload(List.of(first.version(), late.version()), Map.of());
-        assertThat(services.availableJars()).contains(first.version()).doesNotContain(late.version());
+        assertThat(services.availableJars(List.of(first.version(), late.version())))
+                .contains(first.version())
+                .doesNotContain(late.version());
     }
 
     @Test
@@ -249,11 +252,11 @@ class PinnedServicesTest {
         }));
         var services = machine.pinnedServices().orElseThrow();
         IntStream.range(0, 100).forEach(i -> services.preload(List.of(first.version()), Map.of()));
-        assertThat(services.availableJars()).doesNotContain(first.version());
+        assertThat(services.availableJars(List.of(first.version()))).doesNotContain(first.version());
 
         jars.add(first);
         IntStream.range(0, 100).forEach(i -> services.preload(List.of(first.version()), Map.of()));
-        assertThat(services.availableJars()).contains(first.version());
+        assertThat(services.availableJars(List.of(first.version()))).contains(first.version());
         assertThat(starts).hasValueLessThan(10);
     }
 
@@ -508,21 +511,45 @@ class PinnedServicesTest {
     /** Such a class loads only on replicas that have one particular Java release and flag. */
     @Test
     void jarWithPreviewFeaturesIsRejected(@TempDir Path temp) throws IOException {
-        Path file = temp.resolve("preview.jar");
+        Path file = writeJar(temp.resolve("preview.jar"), 1, "cafebabeffff003d");
+        assertThatThrownBy(() -> PinnedJar.read(file)).hasMessageContaining("--enable-preview");
+    }
+
+    @Test
+    void activeJarIsAvailableIfItsFileIsOverwrittenBeforeItIsLoaded(@TempDir Path temp) throws IOException {
+        Path file = writeJar(temp.resolve("log.jar"), 1, "cafebabe0000003d");
+        List<JarVersion> active = List.of(PinnedJar.read(file).version());
+        var services = Services.of(new KvStateMachine())
+                .withJars(JarStore.of(file))
+                .pinnedServices()
+                .orElseThrow();
+        Path kept = temp.resolve("kept");
+        services.keepJarsIn(kept);
+        assertThat(services.availableJars(List.of())).isEqualTo(active);
+
+        Files.move(writeJar(temp.resolve("next.jar"), 2, "cafebabe0000003d"), file, REPLACE_EXISTING);
+        JarVersion next = PinnedJar.read(file).version();
+        assertThat(services.availableJars(active)).containsExactlyInAnyOrder(active.get(0), next);
+
+        Files.delete(kept.resolve(active.get(0).digest().toHex() + ".jar"));
+        assertThat(services.availableJars(active)).containsExactly(next);
+    }
+
+    private static Path writeJar(Path file, int version, String classHeader) throws IOException {
         Map<String, Bytes> entries = Map.of(
                 "META-INF/MANIFEST.MF",
-                Bytes.utf8("Pbft-Service: log\nPbft-Service-Version: 1\n"),
+                Bytes.utf8("Pbft-Service: log\nPbft-Service-Version: " + version + "\n"),
                 "META-INF/services/" + ServiceProvider.class.getName(),
-                Bytes.utf8("Preview"),
-                "Preview.class",
-                Bytes.wrap(HexFormat.of().parseHex("cafebabeffff003d")));
+                Bytes.utf8("Provider"),
+                "Provider.class",
+                Bytes.wrap(HexFormat.of().parseHex(classHeader)));
         try (ZipOutputStream out = new ZipOutputStream(Files.newOutputStream(file))) {
             for (Map.Entry<String, Bytes> entry : entries.entrySet()) {
                 out.putNextEntry(new ZipEntry(entry.getKey()));
                 out.write(entry.getValue().toByteArray());
             }
         }
-        assertThatThrownBy(() -> PinnedJar.read(file)).hasMessageContaining("--enable-preview");
+        return file;
     }
 
     @Test

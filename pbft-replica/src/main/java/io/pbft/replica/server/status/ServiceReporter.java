@@ -15,7 +15,6 @@ import io.pbft.replica.VersionedService;
 import io.pbft.replica.core.replicated.StoredSettings;
 import io.pbft.replica.server.config.JarServices;
 import io.pbft.replica.server.config.ServiceBuild;
-import io.pbft.replica.service.PinnedServices;
 import io.pbft.replica.table.TableProgress;
 import io.pbft.replica.timer.FailedTimers;
 import io.pbft.replica.timer.TimerHold;
@@ -187,13 +186,14 @@ public final class ServiceReporter {
         }
         releases.forEach(service -> active.put(service.name(), service));
         pinned.forEach(jar -> active.put(jar.service(), Entry.of(jar)));
-        List<Entry> jars = machine.pinnedServices().map(PinnedServices::availableJars).orElse(List.of()).stream()
-                .filter(jar -> JarVersion.find(pinned, jar.service())
-                        .map(now -> now.equals(jar) || now.version() < jar.version())
-                        .orElse(true))
-                .limit(JARS_MAX)
-                .map(Entry::of)
-                .toList();
+        List<Entry> jars =
+                machine.pinnedServices().map(services -> services.availableJars(pinned)).orElse(List.of()).stream()
+                        .filter(jar -> JarVersion.find(pinned, jar.service())
+                                .map(now -> now.equals(jar) || now.version() < jar.version())
+                                .orElse(true))
+                        .limit(JARS_MAX)
+                        .map(Entry::of)
+                        .toList();
         List<String> withoutLimits = pinned.stream()
                 .filter(jar -> !jar.isRetired() && !rules.containsKey(jar.service()))
                 .map(JarVersion::service)
