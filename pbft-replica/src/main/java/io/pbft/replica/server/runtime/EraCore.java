@@ -136,22 +136,35 @@ final class EraCore {
 
             @Override
             public boolean runPass(boolean mayWait) {
+                // Nothing may allocate outside this block, because an OutOfMemoryError would end the thread silently.
+                try {
+                    runSteps(mayWait);
+                } catch (Throwable cause) {
+                    driver.halt(cause);
+                }
+                return !closing.get() && !driver.isHalted();
+            }
+
+            private void runSteps(boolean mayWait) {
                 if (!begun) {
                     begun = true;
-                    runOrHalt(context::watchThisThread);
+                    context.watchThisThread();
                     ServiceMetrics metrics = monitoring.get().metrics().services();
                     ServiceCallTracker.ofThisThread()
                             .setResultListener((call, succeeded) -> metrics.count(call, succeeded, driver.jars()));
-                    runOrHalt(EraCore.this::sendInitialInputs);
+                    sendInitialInputs();
                 }
-                runOrHalt(mayWait ? loop::waitAndRunPass : loop::runPass);
+                if (mayWait) {
+                    loop.waitAndRunPass();
+                } else {
+                    loop.runPass();
+                }
                 long now = System.nanoTime();
-                runOrHalt(() -> transfers.log(loop.transferReport(), now));
+                transfers.log(loop.transferReport(), now);
                 if (now - conditionsDueNanos >= 0 && !driver.isHalted()) {
-                    runOrHalt(() -> readConditions(store));
+                    readConditions(store);
                     conditionsDueNanos = now + CONDITIONS_INTERVAL_NANOS;
                 }
-                return !closing.get() && !driver.isHalted();
             }
 
             @Override
@@ -179,14 +192,6 @@ final class EraCore {
         // The core needs the current time before its first message, to validate the timestamp of the first PRE-PREPARE.
         driver.handle(new Input.Tick(System.currentTimeMillis()));
         outbox.peers().forEach(other -> driver.handle(new Input.PeerNotConnected(other.index())));
-    }
-
-    private void runOrHalt(Runnable work) {
-        try {
-            work.run();
-        } catch (Throwable cause) {
-            driver.halt(cause);
-        }
     }
 
     private void runReplyTask(Runnable signing) {
@@ -241,7 +246,11 @@ final class EraCore {
         }
         outbox.stop();
         Runnable finish = () -> {
-            runOrHalt(driver::releaseReservation);
+            try {
+                driver.releaseReservation();
+            } catch (Throwable cause) {
+                driver.halt(cause);
+            }
             closeResources.run();
         };
         if (stopCoreThread()) {
