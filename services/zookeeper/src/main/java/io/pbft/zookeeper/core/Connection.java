@@ -14,9 +14,6 @@ final class Connection {
     /** Reading from a connection stops while it has this many outstanding requests. */
     static final int REQUESTS_MAX = 1_000;
 
-    /** The outstanding requests that a connection may pipeline even if the queue of writes is half full. */
-    private static final int LIGHT_LOAD_BYTES = 16 << 10;
-
     /** The memory of a request's objects, without its frame. */
     static final int REQUEST_OVERHEAD_BYTES = 128;
 
@@ -121,8 +118,8 @@ final class Connection {
     }
 
     /** A client that waits for each reply is never a heavy load, so that its pings are always read. */
-    boolean isHeavyLoad() {
-        return requests.size() > 1 && requestBytes() > LIGHT_LOAD_BYTES;
+    boolean isHeavyLoad(long lightLoadBytes) {
+        return requests.size() + deferredFrames.size() > 1 && requestBytes() > lightLoadBytes;
     }
 
     boolean isFull() {

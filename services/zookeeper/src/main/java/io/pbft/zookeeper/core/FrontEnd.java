@@ -136,7 +136,12 @@ public final class FrontEnd {
     /** Returns whether reading from a connection should pause, because it has too many outstanding requests. */
     public boolean isConnectionFull(long connection) {
         Connection from = connections.get(connection);
-        return from != null && (from.isFull() || (writes.isHalfFull() && from.isHeavyLoad()));
+        if (from == null) {
+            return false;
+        }
+        // Deferred frames enter the queue all at once, when the lease is valid again.
+        boolean mayFillQueue = writes.isHalfFull() || !from.deferredFrames.isEmpty();
+        return from.isFull() || (mayFillQueue && from.isHeavyLoad(writes.lightLoadBytes()));
     }
 
     /** Returns the memory of a connection's outstanding requests. */

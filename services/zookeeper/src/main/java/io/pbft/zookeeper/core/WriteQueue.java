@@ -43,6 +43,11 @@ final class WriteQueue {
         return memoryBytes() > bytesMax / 2;
     }
 
+    /** Returns the outstanding requests that one connection may pipeline even if the queue is half full. */
+    long lightLoadBytes() {
+        return Math.max(16 << 10, bytesMax / 64);
+    }
+
     private long memoryBytes() {
         return queuedBytes + (long) queuedWrites.size() * Connection.REQUEST_OVERHEAD_BYTES;
     }

@@ -115,6 +115,38 @@ class FrontEndTest {
     }
 
     @Test
+    void writersThatPipelineDuringAnOutagePauseBeforeTheyFillTheQueue() {
+        FrontEndDriver small = new FrontEndDriver(1_000_000);
+        List<Long> writers = Stream.generate(small::openSession).limit(4).toList();
+        small.delayWrites = true;
+        small.advance(3_000);
+        for (long writer : writers) {
+            while (!small.frontEnd.isConnectionFull(writer)) {
+                small.deliver(writer, setData("/absent", Bytes.wrap(new byte[10_000])));
+            }
+        }
+
+        small.delayWrites = false;
+        small.advance(1_000);
+        assertThat(small.closed).isEmpty();
+        assertThat(writers).allMatch(small::hasReply).noneMatch(small.frontEnd::isConnectionFull);
+    }
+
+    @Test
+    void clientWithASmallShareOfTheQueueIsNotPaused() {
+        FrontEndDriver large = new FrontEndDriver(40_000_000);
+        long bulk = large.openSession();
+        long modest = large.openSession();
+        while (!large.frontEnd.isConnectionFull(bulk)) {
+            large.deliver(bulk, setData("/absent", Bytes.wrap(new byte[100_000])));
+        }
+        large.deliver(modest, setData("/absent", Bytes.wrap(new byte[20_000])));
+        large.deliver(modest, setData("/absent", Bytes.wrap(new byte[20_000])));
+
+        assertThat(large.frontEnd.isConnectionFull(modest)).isFalse();
+    }
+
+    @Test
     void truncatedSyncFailsOnlyThatRequest() {
         assertThat(error(driver.request(Opcodes.SYNC))).isEqualTo(Errors.MARSHALLING_ERROR);
         assertThat(error(create("/a", OPEN))).isZero();
