@@ -24,6 +24,8 @@ import io.pbft.replica.core.Effect;
 import io.pbft.simulator.CharterCluster.Submission;
 import io.pbft.simulator.CharterCluster.Violation;
 import io.pbft.simulator.node.NodeKey;
+import io.pbft.simulator.summary.RequestedFault;
+import io.pbft.simulator.summary.RequestedFaults;
 import io.pbft.simulator.world.SplitMix64;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -62,8 +64,15 @@ public final class CharterScenario {
 
     /** Returns the first violation as {@code CHECK: TEXT}, or an empty string if the run passed. */
     public static String firstViolation(long seed) {
+        return firstViolation(seed, new ArrayList<>());
+    }
+
+    /** @param faults receives the Byzantine behavior of a run that has passed */
+    static String firstViolation(long seed, List<RequestedFault> faults) {
         try {
-            new CharterScenario(seed).run();
+            CharterScenario scenario = new CharterScenario(seed);
+            scenario.run();
+            faults.addAll(RequestedFaults.of(scenario.cluster.world));
             return "";
         } catch (Violation violation) {
             return violation.getMessage();

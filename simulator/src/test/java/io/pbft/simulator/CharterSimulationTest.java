@@ -2,6 +2,9 @@ package io.pbft.simulator;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.pbft.simulator.summary.RequestedFault;
+import java.util.ArrayList;
+import java.util.List;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
@@ -10,8 +13,12 @@ class CharterSimulationTest {
     @Test
     @Tag("slow")
     void clusterFollowsTheModelOfItsCharter() {
+        List<RequestedFault> faults = new ArrayList<>();
         for (long seed = 1; seed <= Long.getLong("charter.seeds", 4); seed++) {
-            assertThat(CharterScenario.firstViolation(seed)).as("seed %d", seed).isEmpty();
+            assertThat(CharterScenario.firstViolation(seed, faults))
+                    .as("seed %d", seed)
+                    .isEmpty();
         }
+        SimAssertions.assertEachKindActed(faults);
     }
 }

@@ -26,7 +26,10 @@ import io.pbft.replica.recovery.RecoveryException;
 import io.pbft.replica.recovery.RepairPlanner;
 import io.pbft.replica.service.ServiceProvider;
 import io.pbft.simulator.CharterCluster.Violation;
+import io.pbft.simulator.summary.RequestedFault;
+import io.pbft.simulator.summary.RequestedFaults;
 import io.pbft.simulator.world.SplitMix64;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
@@ -88,8 +91,15 @@ public final class RepairScenario {
 
     /** Returns the first violation as {@code CHECK: TEXT}, or an empty string if the run passed. */
     public static String firstViolation(long seed) {
+        return firstViolation(seed, new ArrayList<>());
+    }
+
+    /** @param faults receives the Byzantine behavior of a run that has passed */
+    static String firstViolation(long seed, List<RequestedFault> faults) {
         try {
-            new RepairScenario(seed).run();
+            RepairScenario scenario = new RepairScenario(seed);
+            scenario.run();
+            faults.addAll(RequestedFaults.of(scenario.cluster.world));
             return "";
         } catch (Violation violation) {
             return violation.getMessage();

@@ -4,6 +4,8 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.pbft.replica.core.CoreEvent;
 import io.pbft.simulator.check.CoverageProbes;
+import io.pbft.simulator.summary.RequestedFault;
+import java.util.List;
 
 /** Checks that a run contains the events that its test is about, because a run without them also violates nothing. */
 public final class SimAssertions {
@@ -21,6 +23,14 @@ public final class SimAssertions {
                 .filteredOn(fault -> !fault.acted())
                 .isEmpty();
         return result;
+    }
+
+    /** Asserts that each fault of several runs acted in at least one of them. */
+    static void assertEachKindActed(List<RequestedFault> faults) {
+        assertThat(faults.stream().filter(RequestedFault::acted).map(RequestedFault::option))
+                .as("faults that acted")
+                .containsAll(faults.stream().map(RequestedFault::option).toList())
+                .isNotEmpty();
     }
 
     /** Like {@link #assertExercised}, but for generated or recorded options, in which some faults have no effect. */

@@ -185,6 +185,9 @@ final class Adversary implements Outbox {
                         view, false, real.lastExecuted(), real.stableSeq(), true, real.lastExecuted() + 256));
             case FAR_AHEAD -> List.of(new Status(view, false, real.lastExecuted() + 1_000, real.stableSeq(), true));
         };
+        if (!messages.equals(List.of(real))) {
+            world.faultCounts().add(FalseStatus.class);
+        }
         messages.forEach(message -> world.network().send(node.endpoint(), to, message, 0));
     }
 

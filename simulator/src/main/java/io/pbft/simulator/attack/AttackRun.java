@@ -25,6 +25,7 @@ import java.util.Locale;
  *     that depends on the load
  * @param latePercent the share of the writes that exceeded the bound
  * @param allowedPercent the share that may exceed it
+ * @param falseStatuses the number of false STATUS messages that the Byzantine replica sent
  * @param halted whether a replica or the client failed an internal check
  */
 public record AttackRun(
@@ -35,6 +36,7 @@ public record AttackRun(
         double latePercent,
         double allowedPercent,
         long highestView,
+        long falseStatuses,
         boolean halted) {
     private static final int REPLICAS = 4;
     static final int LAN_BOUND_MILLIS = 250;
@@ -89,6 +91,7 @@ public record AttackRun(
                         .mapToLong(ReplicaReport::view)
                         .max()
                         .orElse(0),
+                world.faultCounts().of(Adversary.FalseStatus.class).actions(),
                 !replicas.stream().allMatch(ReplicaNode::isUp)
                         || checks.findings().violations().stream()
                                 .anyMatch(violation -> violation.check() == Check.ROBUSTNESS));

@@ -18,6 +18,9 @@ class AttackTest {
     private static AttackRun run(String plan, Topology topology, int seconds) {
         AttackRun run = AttackRun.of(AttackPlan.parse(plan), topology, seconds);
         assertThat(run.halted()).as("%s", run).isFalse();
+        if (run.plan().get(AttackPlan.Parameter.STATUS) > 0) {
+            assertThat(run.falseStatuses()).as("false statuses in %s", run).isPositive();
+        }
         return run;
     }
 
@@ -75,15 +78,17 @@ class AttackTest {
     @ValueSource(strings = {"route=3,rejected=1", "route=4"})
     @Tag("slow")
     void backlogOfAClientDoesNotReplaceACorrectPrimary(String backlog) {
-        assertThat(run("replica=1,status=3,clients=2,burst=64," + backlog, Topology.WAN5, 10)
-                        .highestView())
-                .isZero();
+        AttackRun run = run("replica=1,status=3,clients=2,burst=64," + backlog, Topology.WAN5, 10);
+        assertThat(run.highestView()).isZero();
+        assertThat(run.maxMillis())
+                .as("the backlog delays the correct client")
+                .isGreaterThan(run("replica=1,status=3", Topology.WAN5, 10).maxMillis());
     }
 
     @ParameterizedTest
     @CsvSource({"replica=0, true", "replica=1, false"})
     void attackFailsIfItReplacesACorrectPrimary(String plan, boolean passes) {
-        assertThat(new AttackRun(AttackPlan.parse(plan), 250, 1, 1, 0, 1, 1, false).passed())
+        assertThat(new AttackRun(AttackPlan.parse(plan), 250, 1, 1, 0, 1, 1, 0, false).passed())
                 .isEqualTo(passes);
     }
 
