@@ -300,7 +300,7 @@ public final class ReplicaCommand implements Callable<Integer> {
         List<BehaviourSpec> specs = ByzantineOption.parseBehaviours(byzantine.get());
         try {
             return Optional.of(new LiveByzantineReplica(
-                    specs, byzantineSeed, () -> Runtime.getRuntime().halt(Exit.NEGATIVE_RESULT)));
+                    specs, byzantineSeed, () -> ServerOutput.drainAndHalt(Exit.NEGATIVE_RESULT)));
         } catch (IllegalArgumentException e) {
             throw CliException.usage("--byzantine: " + e.getMessage(), e);
         }
