@@ -321,7 +321,10 @@ class GatewayTest {
                 rawPost("count/operations", "Content-Length: 1", "p") + "GET / HTTP/1.1\r\n\r\n".repeat(400);
             default -> "GET /v1/services/echo/events HTTP/1.1\r\nHost: localhost\r\n\r\n";
         };
-        cluster.gate = new CompletableFuture<>();
+        // A closed gate would also block a replica that has yet to execute the previous case's operation.
+        if (stalled.equals("pipeline")) {
+            cluster.gate = new CompletableFuture<>();
+        }
         try (Socket socket = send(text)) {
             if (end.equals("timeout")) {
                 assertThat(socket.getInputStream().read()).isEqualTo(-1);
