@@ -66,10 +66,7 @@ public final class PinnedServices {
         this.store = store;
     }
 
-    /**
-     * Internal. Returns the jars that can run here: those in the store, and those that are loaded or active although their
-     * files are gone. Thread-safe.
-     */
+    /** Internal. Returns the jars that can run here, including loaded or active jars whose files are gone. Thread-safe. */
     @ApiStatus.Internal
     @SuppressWarnings("exports")
     public List<JarVersion> availableJars(List<JarVersion> active) {

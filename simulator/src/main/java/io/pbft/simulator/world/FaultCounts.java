@@ -29,7 +29,7 @@ public final class FaultCounts {
      * Counts one action.
      *
      * @param fault a {@link NodeBehaviour}, {@link NodeFault}, {@link Partition} or {@link LinkCut}, the {@link
-     *     RandomDecisionKind} of a network fault, or the message type of {@code --drop-type}
+     *     RandomDecisionKind} of a network fault, the message type of {@code --drop-type}, or an attack's own key
      */
     public void add(Object fault) {
         counts.merge(

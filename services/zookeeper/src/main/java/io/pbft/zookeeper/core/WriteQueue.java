@@ -43,7 +43,7 @@ final class WriteQueue {
         return memoryBytes() > bytesMax / 2;
     }
 
-    /** Returns the outstanding requests that one connection may pipeline even if the queue is half full. */
+    /** Returns the size of the requests that a connection may pipeline even if the queue is half full. */
     long lightLoadBytes() {
         return Math.max(16 << 10, bytesMax / 64);
     }
