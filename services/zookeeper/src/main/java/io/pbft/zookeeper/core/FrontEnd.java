@@ -89,6 +89,9 @@ public final class FrontEnd {
     private long sessionsCheckedMillis = Long.MIN_VALUE / 2;
     private String lastFailure = "";
 
+    /** The memory of the frames that have arrived since the gate closed, including those of closed connections. */
+    private long deferredBytes;
+
     /** Null while the tree is being loaded. */
     private @Nullable ClientHandler clients;
 
@@ -130,6 +133,7 @@ public final class FrontEnd {
             clients.onFrame(from, frame);
         } else {
             from.deferredFrames.add(frame);
+            deferredBytes += Connection.REQUEST_OVERHEAD_BYTES + frame.length;
         }
     }
 
@@ -141,7 +145,7 @@ public final class FrontEnd {
         }
         // Deferred frames enter the queue all at once, when the lease is valid again.
         boolean mayFillQueue = writes.isHalfFull() || !from.deferredFrames.isEmpty();
-        return from.isFull() || (mayFillQueue && from.isHeavyLoad(writes.lightLoadBytes()));
+        return from.isFull() || (mayFillQueue && from.isHeavyLoad(writes.lightLoadBytes(deferredBytes)));
     }
 
     /** Returns the memory of a connection's outstanding requests. */
@@ -357,6 +361,7 @@ public final class FrontEnd {
         boolean opens = lease.isValid(nowMillis) && !gate.isOpen();
         gate.setOpen(lease.isValid(nowMillis));
         if (opens) {
+            deferredBytes = 0;
             clients.resetSessionTimers();
             for (Connection connection : new ArrayList<>(connections.values())) {
                 boolean waits = connection.connectReceived && connection.session == 0;

@@ -43,9 +43,15 @@ final class WriteQueue {
         return memoryBytes() > bytesMax / 2;
     }
 
-    /** Returns the size of the requests that a connection may pipeline even if the queue is half full. */
-    long lightLoadBytes() {
-        return Math.max(16 << 10, bytesMax / 64);
+    /**
+     * Returns the size of the requests that a connection may pipeline even if the queue is half full. It shrinks before
+     * many such connections can fill the queue together.
+     *
+     * @param deferredBytes the memory of the requests that may enter the queue at once
+     */
+    long lightLoadBytes(long deferredBytes) {
+        boolean nearlyFull = memoryBytes() + deferredBytes > bytesMax / 4 * 3;
+        return Math.max(16 << 10, nearlyFull ? 0 : bytesMax / 64);
     }
 
     private long memoryBytes() {

@@ -14,6 +14,8 @@ import java.util.List;
 import java.util.Optional;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 
 class FrontEndTest {
     private static final Id ANYONE = new Id(Id.WORLD, "anyone");
@@ -130,6 +132,34 @@ class FrontEndTest {
         small.advance(1_000);
         assertThat(small.closed).isEmpty();
         assertThat(writers).allMatch(small::hasReply).noneMatch(small.frontEnd::isConnectionFull);
+    }
+
+    @ParameterizedTest
+    @ValueSource(booleans = {false, true})
+    void manyWritersWithSmallSharesPauseBeforeTheyFillTheQueue(boolean outage) {
+        FrontEndDriver large = new FrontEndDriver(40_000_000);
+        List<Long> writers = Stream.generate(large::openSession).limit(100).toList();
+        large.delayWrites = outage;
+        large.advance(3_000);
+        for (long writer : writers) {
+            while (!large.frontEnd.isConnectionFull(writer) && large.closed.isEmpty()) {
+                large.deliver(writer, setData("/absent", Bytes.wrap(new byte[10_000])));
+            }
+        }
+
+        large.delayWrites = false;
+        large.advance(1_000);
+        assertThat(large.closed).isEmpty();
+        assertThat(writers).allMatch(large::hasReply).noneMatch(large.frontEnd::isConnectionFull);
+
+        long modest = writers.get(0);
+        large.delayWrites = true;
+        large.advance(3_000);
+        large.deliver(modest, setData("/absent", Bytes.wrap(new byte[20_000])));
+        large.deliver(modest, setData("/absent", Bytes.wrap(new byte[20_000])));
+        assertThat(large.frontEnd.isConnectionFull(modest))
+                .as("a modest writer is paused in a later outage")
+                .isFalse();
     }
 
     @Test
