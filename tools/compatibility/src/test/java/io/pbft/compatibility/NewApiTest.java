@@ -24,6 +24,16 @@ class NewApiTest {
     @CsvSource({"0.5.0, new-api.txt", "0.6.0, new-api-5.txt", "0.7.0, new-api-6.txt"})
     void replicasKnowAllApiThatAReleaseLacks(String release, String file) throws IOException {
         Path list = DIRECTORY.resolve(file);
+        Set<String> names = addedSince(release);
+        if (Boolean.getBoolean("docs.rewrite")) {
+            Files.write(list, names);
+        }
+        assertThat(Files.readAllLines(list))
+                .as("%s is stale; run this test with -Ddocs.rewrite", list)
+                .containsExactlyElementsOf(names);
+    }
+
+    private static Set<String> addedSince(String release) throws IOException {
         Map<String, byte[]> released = ApiRecord.recorded(release);
         Map<String, byte[]> today = ApiRecord.todaysClasses();
         Set<String> names = new TreeSet<>();
@@ -42,12 +52,13 @@ class NewApiTest {
                 name -> name.matches(".*\\.(toString \\(\\).*|hashCode \\(\\)I|equals \\(Ljava/lang/Object;\\)Z)"));
         // Release 0.5.0 has this class, although its baseline omits it.
         names.removeIf(name -> name.startsWith("io/pbft/protocol/MalformedMessage"));
-        if (Boolean.getBoolean("docs.rewrite")) {
-            Files.write(list, names);
-        }
-        assertThat(Files.readAllLines(list))
-                .as("%s is stale; run this test with -Ddocs.rewrite", list)
-                .containsExactlyElementsOf(names);
+        return names;
+    }
+
+    /** A jar that used newer API would fail on a replica of release 0.8.0, although both builds support its level. */
+    @Test
+    void apiOfTheNewestLevelIsFrozen() throws IOException {
+        assertThat(addedSince("0.8.0")).isEmpty();
     }
 
     @Test

@@ -35,7 +35,7 @@ final class ConsortiumUpgrade {
     /** Replica 1 becomes the primary when replica 0 stops, so each build leads backups of the other build. */
     private static final List<Integer> UPGRADE_ORDER = List.of(1, 0, 2, 3);
 
-    /** The newest level of the current build, which no released cluster has. */
+    /** The newest level of the current build. */
     static final int FEATURE_LEVEL = 6;
 
     private static final long WAIT_SECONDS_MAX = 120;
@@ -50,7 +50,8 @@ final class ConsortiumUpgrade {
         this.today = processes.today;
     }
 
-    void run() throws Exception {
+    /** Runs the trial. {@code raiseLevel} is false if the released build already founds a cluster at the newest level. */
+    void run(boolean raiseLevel) throws Exception {
         found();
         submit(released, propose(released, "grant", "client grant acme --service kv --service registry --quota 1GiB"));
         pbft(released, "client add --dir @acme --name released");
@@ -73,13 +74,15 @@ final class ConsortiumUpgrade {
         pbft(today, call + "{\"type\":\"Register\",\"id\":\"pledged\"}");
         pbft(today, call + "{\"type\":\"Pledge\",\"id\":\"pledged\",\"lender\":\"birch\"}");
         audit(awaitCommonState("upgraded.backup"));
-        activateFeatures();
+        activateFeatures(raiseLevel);
     }
 
-    /** Runs after the audit, because the released build cannot replay the ledger past this activation. */
-    private void activateFeatures() throws Exception {
-        submit(today, propose(today, "features", "upgrade activate --service pbft-features=" + FEATURE_LEVEL));
-        step("feature level activated");
+    /** Runs after the audit, because a released build cannot replay the ledger past the activation of a newer level. */
+    private void activateFeatures(boolean raiseLevel) throws Exception {
+        if (raiseLevel) {
+            submit(today, propose(today, "features", "upgrade activate --service pbft-features=" + FEATURE_LEVEL));
+            step("feature level activated");
+        }
         submit(today, propose(today, "confirming", "service activate @jars/registry-3.jar"));
         step("jar with confirmed outcomes activated");
         processes.endLoad(file("acme"), 0);

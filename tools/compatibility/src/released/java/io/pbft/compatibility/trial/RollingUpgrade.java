@@ -36,7 +36,8 @@ final class RollingUpgrade {
             "0.4.0", "0b866269",
             "0.5.0", "9b069391",
             "0.6.0", "8b128f6e",
-            "0.7.0", "42967d72"));
+            "0.7.0", "42967d72",
+            "0.8.0", "163dfc54"));
 
     /** This release has no status protocol and no administrators. */
     private static final String FIRST_RELEASE = "0.1.0";
@@ -86,7 +87,7 @@ final class RollingUpgrade {
             if (!BEFORE_PINNED_JARS.contains(release)) {
                 System.out.println("Upgrading a consortium from " + release);
                 try (UpgradeProcesses processes = new UpgradeProcesses(released, today)) {
-                    new ConsortiumUpgrade(processes).run();
+                    new ConsortiumUpgrade(processes).run(servicesToActivate(release).contains(FEATURES));
                 }
             }
             System.out.println("No operation was refused, lost or done twice.");
@@ -134,7 +135,7 @@ final class RollingUpgrade {
             processes.step("replica " + id + " replaced");
         }
         activate();
-        for (String version : servicesToActivate()) {
+        for (String version : servicesToActivate(release)) {
             String dir = cluster.toString();
             System.out.println(processes.command(today, "upgrade", "activate", "--dir", dir, "--service", version));
         }
@@ -149,11 +150,12 @@ final class RollingUpgrade {
     }
 
     /** A cluster starts with the newest versions that its release has. */
-    private List<String> servicesToActivate() {
+    private static List<String> servicesToActivate(String release) {
         return switch (release) {
             case "0.1.0", "0.2.0", "0.3.0" -> List.of("etcd=3", "guest=3", "zookeeper=2", "pbft-layers=2", FEATURES);
             case "0.4.0" -> List.of("pbft-layers=2", FEATURES);
-            default -> List.of(FEATURES);
+            case "0.5.0", "0.6.0", "0.7.0" -> List.of(FEATURES);
+            default -> List.of();
         };
     }
 
