@@ -1,11 +1,17 @@
 package io.pbft.checkpoint.journal;
 
+import static java.nio.charset.StandardCharsets.US_ASCII;
+
+import io.pbft.checkpoint.StorageFailure;
+import io.pbft.crypto.io.DurableFiles;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.StandardCopyOption;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Locale;
+import java.util.Map;
 import java.util.TreeMap;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
@@ -14,40 +20,85 @@ import java.util.stream.Stream;
 /**
  * Manages the journal's files: the active segments, and spares, which are retired segments kept for reuse. A spare's
  * blocks are already allocated, so an fsync on it does not need to update metadata.
+ *
+ * <p>Names have ASCII digits. Releases before 0.9.0 used the digits of the default locale, so readers accept all decimal digits.
  */
 public final class SegmentFiles {
     /** The maximum number of spares. A checkpoint that truncates a full log frees this many segments. */
     static final int SPARES_MAX = 4;
 
-    private static final Pattern SEGMENT_NAME_PATTERN = Pattern.compile("segment-(\\d{12})");
-    private static final Pattern SPARE_NAME_PATTERN = Pattern.compile("spare-\\d{12}");
+    private static final Pattern SEGMENT_NAME_PATTERN = Pattern.compile("segment-(\\p{Nd}{12})");
+    private static final Pattern SPARE_NAME_PATTERN = Pattern.compile("spare-(\\p{Nd}{12})");
 
     private SegmentFiles() {}
 
     public static Path segmentPath(Path directory, long number) {
-        return directory.resolve("segment-%012d".formatted(number));
+        return directory.resolve(String.format(Locale.ROOT, "segment-%012d", number));
+    }
+
+    private static Path sparePath(Path directory, long number) {
+        return directory.resolve(String.format(Locale.ROOT, "spare-%012d", number));
+    }
+
+    /** Returns the number in a file's name, or -1 if the name does not match. */
+    private static long number(Pattern pattern, Path file) {
+        Matcher name = pattern.matcher(file.getFileName().toString());
+        if (!name.matches()
+                && !US_ASCII.newEncoder().canEncode(file.getFileName().toString())) {
+            // A JVM in the POSIX locale cannot decode a name in UTF-8, but the URI preserves its bytes.
+            String path = file.toUri().getPath();
+            name.reset(path.substring(path.lastIndexOf('/') + 1));
+        }
+        return name.matches() ? Long.parseLong(name.group(1)) : -1;
     }
 
     static boolean isSegment(Path file) {
-        return SEGMENT_NAME_PATTERN.matcher(file.getFileName().toString()).matches();
+        return number(SEGMENT_NAME_PATTERN, file) >= 0;
     }
 
-    /** Returns the segments by number, or an empty map if the directory does not exist. */
+    /**
+     * Returns the segments by number, or an empty map if the directory does not exist.
+     *
+     * @throws StorageFailure if two segments have the same number
+     */
     static TreeMap<Long, Path> listSegments(Path directory) throws IOException {
         TreeMap<Long, Path> segments = new TreeMap<>();
         for (Path file : list(directory)) {
-            Matcher name = SEGMENT_NAME_PATTERN.matcher(file.getFileName().toString());
-            if (name.matches()) {
-                segments.put(Long.parseLong(name.group(1)), file);
+            long number = number(SEGMENT_NAME_PATTERN, file);
+            Path other = number < 0 ? null : segments.put(number, file);
+            if (other != null) {
+                throw new StorageFailure(
+                        "the journal " + directory.toAbsolutePath() + " has two segments with the number "
+                                + number + ": " + other.getFileName() + " and " + file.getFileName()
+                                + ". If one is only a copy, move it out of that directory. Otherwise move the whole"
+                                + " directory away, and start this replica once with --rejoin, while the other"
+                                + " replicas are healthy");
             }
         }
         return segments;
     }
 
+    /**
+     * Renames the segments that have other digits than ASCII, and deletes such spares, which the releases that wrote them neither
+     * reused nor limited. The caller must hold the journal's lock. After a crash, the next call completes the work.
+     */
+    static void normalizeNames(Path directory) throws IOException {
+        for (Map.Entry<Long, Path> segment : listSegments(directory).entrySet()) {
+            Path normal = segmentPath(directory, segment.getKey());
+            if (!segment.getValue().equals(normal)) {
+                DurableFiles.rename(segment.getValue(), normal);
+            }
+        }
+        for (Path spare : listSpares(directory)) {
+            if (!spare.equals(sparePath(directory, number(SPARE_NAME_PATTERN, spare)))) {
+                Files.delete(spare);
+            }
+        }
+    }
+
     static List<Path> listSpares(Path directory) throws IOException {
         List<Path> spares = new ArrayList<>(list(directory));
-        spares.removeIf(file ->
-                !SPARE_NAME_PATTERN.matcher(file.getFileName().toString()).matches());
+        spares.removeIf(file -> number(SPARE_NAME_PATTERN, file) < 0);
         return spares;
     }
 
@@ -83,7 +134,7 @@ public final class SegmentFiles {
                 && size % JournalFormat.BLOCK_BYTES == 0
                 && listSpares(directory).size() < SPARES_MAX;
         if (keep) {
-            Files.move(file, directory.resolve("spare-%012d".formatted(number)), StandardCopyOption.REPLACE_EXISTING);
+            Files.move(file, sparePath(directory, number), StandardCopyOption.REPLACE_EXISTING);
         } else {
             Files.delete(file);
         }

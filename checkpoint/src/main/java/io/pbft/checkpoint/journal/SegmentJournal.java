@@ -106,6 +106,7 @@ public final class SegmentJournal implements Journal {
         try {
             boolean markExisted = Files.exists(JournalMarkFile.file(replica));
             opened = markExisted ? JournalMarkFile.open(replica) : null;
+            normalizeNames(journalDirectory);
             discardFailedWrites(journalDirectory);
             JournalScan.Result found =
                     JournalScan.read(journalDirectory, opened == null ? Optional.empty() : opened.read());
@@ -128,6 +129,14 @@ public final class SegmentJournal implements Journal {
             }
             lock.close();
             throw e;
+        }
+    }
+
+    private static void normalizeNames(Path journalDirectory) {
+        try {
+            SegmentFiles.normalizeNames(journalDirectory);
+        } catch (IOException e) {
+            throw readFailure(journalDirectory, e);
         }
     }
 
