@@ -110,7 +110,8 @@
     <errorprone.version>2.42.0</errorprone.version>
 
     <!--
-      The profile "checks" fails on all default errors and warnings of Error Prone, and on dead or misleading code.
+      The profile "checks" fails on all default errors and warnings of Error Prone, on dead or misleading code, and on
+      calls whose result depends on the default locale.
       These checks are disabled:
         MissingSummary, InvalidParam, EmptyBlockTag   They concern Javadoc style, not correctness.
         StringSplitter                                It requires Guava.
@@ -136,6 +137,7 @@
       -Xep:PatternMatchingInstanceof:OFF
       -Xep:IfChainToSwitch:OFF
       -Xep:StringConcatToTextBlock:OFF
+      -Xep:DefaultLocale:WARN
       -Xep:FieldCanBeFinal:WARN
       -Xep:FieldCanBeStatic:WARN
       -Xep:MultipleTopLevelClasses:WARN
@@ -160,8 +162,14 @@
       LMDB is native, and Mockito and Jazzer attach agents to the test JVM. Newer JDKs warn about both unless
       these flags are set. Older JDKs ignore the flags.
     -->
-    <test.jvm.flags>${test.jvm.compiler} -XX:+UseSerialGC -Xmn128m -Dtests.long=${tests.long} -XX:+IgnoreUnrecognizedVMOptions -XX:+UseTransparentHugePages -XX:+EnableDynamicAgentLoading --enable-native-access=ALL-UNNAMED --sun-misc-unsafe-memory-access=allow -Xlog:disable -Xlog:all=error:stderr "-Djava.io.tmpdir=${project.build.directory}"</test.jvm.flags>
+    <test.jvm.flags>${test.jvm.compiler} ${test.jvm.locale} -XX:+UseSerialGC -Xmn128m -Dtests.long=${tests.long} -XX:+IgnoreUnrecognizedVMOptions -XX:+UseTransparentHugePages -XX:+EnableDynamicAgentLoading --enable-native-access=ALL-UNNAMED --sun-misc-unsafe-memory-access=allow -Xlog:disable -Xlog:all=error:stderr "-Djava.io.tmpdir=${project.build.directory}"</test.jvm.flags>
     <test.jvm.coverage/>
+    <!--
+      The modules that store data, and the command, set test.jvm.locale to this locale. It combines Turkish letter case,
+      Arabic digits and the Thai calendar, so one run of their tests covers all three.
+    -->
+    <test.jvm.unusual>-Duser.language=tr -Duser.country=TR -Duser.extensions=u-ca-buddhist-nu-arab</test.jvm.unusual>
+    <test.jvm.locale/>
     <!--
       In the first tier, test JVMs exit before the optimizing compiler pays off. Modules whose tests hash or simulate a lot set
       test.jvm.compiler to ${test.jvm.optimizing}. The profile "slow" overrides both.

@@ -12,6 +12,7 @@
 
   <properties>
     <module.name>io.pbft.checkpoint</module.name>
+    <test.jvm.locale>${test.jvm.unusual}</test.jvm.locale>
     <test.jvm.compiler>${test.jvm.optimizing}</test.jvm.compiler>
     <!-- The version that this lmdbjava release was built against. -->
     <lmdb.version>0.9.33-5</lmdb.version>

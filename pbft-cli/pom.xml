@@ -12,6 +12,7 @@
 
   <properties>
     <module.name>io.pbft.cli</module.name>
+    <test.jvm.locale>${test.jvm.unusual}</test.jvm.locale>
     <forkCount>2</forkCount>
     <fixtures.ledger>pbft-replica/src/fixtures/java</fixtures.ledger>
     <fixtures.assembler>services/guest/src/fixtures/java</fixtures.assembler>

@@ -12,6 +12,7 @@
 
   <properties>
     <module.name>io.pbft.replica</module.name>
+    <test.jvm.locale>${test.jvm.unusual}</test.jvm.locale>
     <forkCount>2</forkCount>
     <fixtures.ledger>pbft-replica/src/fixtures/java</fixtures.ledger>
     <fixtures.state>checkpoint/src/fixtures/java</fixtures.state>

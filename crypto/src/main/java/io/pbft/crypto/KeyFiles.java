@@ -14,6 +14,7 @@ import java.nio.file.attribute.PosixFilePermissions;
 import java.util.Arrays;
 import java.util.Base64;
 import java.util.EnumSet;
+import java.util.Locale;
 import java.util.Set;
 import org.bouncycastle.asn1.ASN1ObjectIdentifier;
 import org.bouncycastle.asn1.ASN1OctetString;
@@ -246,7 +247,7 @@ public final class KeyFiles {
         for (char right : PosixFilePermissions.toString(mode).toCharArray()) {
             bits = bits << 1 | (right == '-' ? 0 : 1);
         }
-        return String.format("%04o", bits);
+        return String.format(Locale.ROOT, "%04o", bits);
     }
 
     private static String readBounded(Path file, String kind) {

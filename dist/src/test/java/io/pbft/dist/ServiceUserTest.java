@@ -31,7 +31,7 @@ class ServiceUserTest {
         String stubs = """
             getent() { %s; }
             adduser() { echo adduser "$@"; }
-            usermod() { echo usermod "$@"; return %d; }
+            usermod() { echo usermod "$@"; return %s; }
             install() { :; }
             systemctl() { :; }
             """.formatted(getent, usermodExit);

@@ -5,6 +5,9 @@ import static org.assertj.core.api.Assertions.assertThat;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.Locale;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import picocli.CommandLine;
 
@@ -13,6 +16,19 @@ class CommandReferenceTest {
     private static final Path PAGE = Path.of("..", "docs", "reference", "commands.md");
     private static final String MARKER = "<!-- CommandReferenceTest generates the rest of this page. -->\n";
     private static final String COMMON_OPTIONS = "(?m)^ +(--verbose|-h, --help|-V, --version) .*\\R( {12,}.*\\R)*";
+
+    private final Locale locale = Locale.getDefault();
+
+    /** picocli sorts the options by the letter case of the default locale. */
+    @BeforeEach
+    void useTheRootLocale() {
+        Locale.setDefault(Locale.ROOT);
+    }
+
+    @AfterEach
+    void restoreTheLocale() {
+        Locale.setDefault(locale);
+    }
 
     @Test
     void pageMatchesTheHelpTexts() throws IOException {

@@ -84,7 +84,8 @@ class ReleasedOrdersTest {
         ClusterFixture.awaitEra(replicas, 0);
         assertRowsFromTheLargestAmountDown();
 
-        Eventually.holds("both timers fire", () -> notes().getOrDefault("timers", "").endsWith("second"));
+        Eventually.holds(
+                "both timers fire", () -> notes().getOrDefault("timers", "").endsWith("second"));
         String environment = Json.parse(Files.readString(root.resolve("last.json")))
                 .at("/result/text")
                 .asText();
@@ -116,7 +117,9 @@ class ReleasedOrdersTest {
 
     private Map<String, String> notes() {
         return call("\"Notes\"").findParents("id").stream()
-                .collect(Collectors.toMap(note -> note.path("id").asText(), note -> note.path("text").asText()));
+                .collect(Collectors.toMap(
+                        note -> note.path("id").asText(),
+                        note -> note.path("text").asText()));
     }
 
     private JsonNode call(String typeAndFields) {

@@ -101,50 +101,50 @@ class FixedEnvironmentTest {
             """.lines().map(line -> line.split(" => ", 2)).toList();
 
     private static final String IMPORTS = """
-            import static java.util.stream.Collectors.*;
-            import java.text.*; import java.time.format.*; import java.util.*; import java.util.stream.*;
-            """;
+        import static java.util.stream.Collectors.*;
+        import java.text.*; import java.time.format.*; import java.util.*; import java.util.stream.*;
+        """;
 
     private static final String MEMBERS = """
-            public record Tags(Set<Integer> ids) {}
-            public record Names(Set<Integer> ids, HashMap<Integer, Integer> names) {}
-            public record Role(Set<Right> rights) {}
-            public enum Right { A, B, C, D, E, F }
-            static final String DECODED_AT_START = decode(Tags.class, "{'ids':[2,1]}").toString();
-            static <T> T decode(Class<T> type, String json) {
-                return io.pbft.protocol.service.Format.json(type).decode(Bytes.utf8(json.replace((char) 39, '"')));
-            }
-            static String stored(Set<Right> rights) {
-                return io.pbft.protocol.service.Format.json(Role.class).encode(new Role(rights)).toUtf8();
-            }
-            static java.text.MessageFormat withPattern(String pattern) {
-                var format = new java.text.MessageFormat("");
-                format.applyPattern(pattern);
-                return format;
-            }
-            static Object ownLineEnding() {
-                var text = new java.io.StringWriter();
-                try (java.io.BufferedWriter out = new java.io.BufferedWriter(text) {
-                    public void newLine() { text.write(";"); }
-                }) { out.newLine(); } catch (java.io.IOException e) { return e; }
-                return text;
-            }
-            static String logged() {
-                var log = org.slf4j.LoggerFactory.getLogger("shop");
-                int[] calls = {0};
-                Object argument = new Object() { public String toString() { return "call " + ++calls[0]; } };
-                log.info("{}", argument);
-                log.atInfo().addArgument(() -> argument).setCause(new Exception("why")).log("{}");
-                log.debug("{}", argument);
-                return calls[0] + " " + log.isInfoEnabled() + " " + log.isDebugEnabled();
-            }
-            public Optional<Bytes> sampleOperation(long number, java.util.random.RandomGenerator random) {
-                return Optional.of(io.pbft.protocol.service.Service.prefix("shop").concat(Bytes.utf8("put 1 1")));
-            }
-            public Optional<Bytes> sampleQuery(long number, java.util.random.RandomGenerator random) {
-                return Optional.of(io.pbft.protocol.service.Service.prefix("shop").concat(Bytes.utf8("case 1")));
-            }
-            """;
+        public record Tags(Set<Integer> ids) {}
+        public record Names(Set<Integer> ids, HashMap<Integer, Integer> names) {}
+        public record Role(Set<Right> rights) {}
+        public enum Right { A, B, C, D, E, F }
+        static final String DECODED_AT_START = decode(Tags.class, "{'ids':[2,1]}").toString();
+        static <T> T decode(Class<T> type, String json) {
+            return io.pbft.protocol.service.Format.json(type).decode(Bytes.utf8(json.replace((char) 39, '"')));
+        }
+        static String stored(Set<Right> rights) {
+            return io.pbft.protocol.service.Format.json(Role.class).encode(new Role(rights)).toUtf8();
+        }
+        static java.text.MessageFormat withPattern(String pattern) {
+            var format = new java.text.MessageFormat("");
+            format.applyPattern(pattern);
+            return format;
+        }
+        static Object ownLineEnding() {
+            var text = new java.io.StringWriter();
+            try (java.io.BufferedWriter out = new java.io.BufferedWriter(text) {
+                public void newLine() { text.write(";"); }
+            }) { out.newLine(); } catch (java.io.IOException e) { return e; }
+            return text;
+        }
+        static String logged() {
+            var log = org.slf4j.LoggerFactory.getLogger("shop");
+            int[] calls = {0};
+            Object argument = new Object() { public String toString() { return "call " + ++calls[0]; } };
+            log.info("{}", argument);
+            log.atInfo().addArgument(() -> argument).setCause(new Exception("why")).log("{}");
+            log.debug("{}", argument);
+            return calls[0] + " " + log.isInfoEnabled() + " " + log.isDebugEnabled();
+        }
+        public Optional<Bytes> sampleOperation(long number, java.util.random.RandomGenerator random) {
+            return Optional.of(io.pbft.protocol.service.Service.prefix("shop").concat(Bytes.utf8("put 1 1")));
+        }
+        public Optional<Bytes> sampleQuery(long number, java.util.random.RandomGenerator random) {
+            return Optional.of(io.pbft.protocol.service.Service.prefix("shop").concat(Bytes.utf8("case 1")));
+        }
+        """;
 
     private static final int FORMAT = 0;
     private static final int LOGGING = 1;
@@ -319,7 +319,7 @@ class FixedEnvironmentTest {
     public record Tags(Set<Integer> ids) {}
 
     public static final class Prices extends TypedService {
-        @SuppressWarnings("deprecation")
+        @SuppressWarnings({"deprecation", "DefaultLocale"})
         public Prices() {
             super("prices");
             Tags tags = Format.json(Tags.class).decode(Bytes.utf8("{\"ids\":[2,1]}"));

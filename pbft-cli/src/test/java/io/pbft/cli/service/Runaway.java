@@ -27,6 +27,7 @@ import org.slf4j.LoggerFactory;
 
 /** A service whose payload selects a bug or some heavy work. Every operation first stores its payload as a key. */
 @SuppressWarnings({
+    "DefaultLocale",
     "InfiniteRecursion",
     "Finally",
     "finally",

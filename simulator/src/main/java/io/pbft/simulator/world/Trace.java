@@ -2,6 +2,7 @@ package io.pbft.simulator.world;
 
 import io.pbft.protocol.NodeId;
 import io.pbft.protocol.message.Message;
+import java.util.Locale;
 import java.util.Optional;
 
 /**
@@ -125,7 +126,7 @@ public final class Trace {
             if (c == '"' || c == '\\') {
                 out.append('\\').append(c);
             } else if (c < ' ') {
-                out.append(String.format("\\u%04x", (int) c));
+                out.append(String.format(Locale.ROOT, "\\u%04x", (int) c));
             } else {
                 out.append(c);
             }

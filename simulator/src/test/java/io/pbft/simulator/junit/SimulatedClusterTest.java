@@ -143,7 +143,8 @@ class SimulatedClusterTest {
 
     @Test
     void theLocaleIsCaught() {
-        caught((self, operation) -> String.format("title %d", operation.seq()).toUpperCase(Locale.getDefault()));
+        caught((self, operation) ->
+                String.format(Locale.getDefault(), "title %d", operation.seq()).toUpperCase(Locale.getDefault()));
     }
 
     @Test

@@ -76,7 +76,7 @@ class JitCompilerThreadsTest {
                 .inheritIO()
                 .start();
         assertThat(child.waitFor()).isZero();
-        assertThat(said).hasContent("[%d] [%d]\n[%d] [%d]".formatted(own, own, JitCompilerThreads.NICENESS, own));
+        assertThat(said).hasContent("[%s] [%s]\n[%s] [%s]".formatted(own, own, JitCompilerThreads.NICENESS, own));
     }
 
     /** Returns the niceness of this process. */

@@ -389,7 +389,7 @@ class EtcdServerTest {
     void gatewayStreamsOneResultPerLine() throws Exception {
         long revision = put("lines", Bytes.utf8("1"));
         String create =
-                "{\"create_request\":{\"key\":\"%s\",\"start_revision\":%d}}".formatted(base64("lines"), revision);
+                "{\"create_request\":{\"key\":\"%s\",\"start_revision\":%s}}".formatted(base64("lines"), revision);
         HttpRequest request = http(url("/v3/watch"), create);
         try (var body = HTTP.send(request, HttpResponse.BodyHandlers.ofLines()).body()) {
             Iterator<String> lines = body.iterator();
@@ -406,23 +406,23 @@ class EtcdServerTest {
 
     @ParameterizedTest
     @CsvSource(delimiter = '|', textBlock = """
-            /version                  |                           | 200 | "etcdserver":"3.5.24"
-            /livez?verbose            |                           | 200 | [+]serializable_read ok
-            /livez/linearizable_read  |                           | 404 | 404 page not found
-            /v3beta/auth/status       | {}                        | 200 | "authRevision":"1"
-            /v3/maintenance/status    | {}                        | 200 | "version":"3.5.24"
-            /v3/maintenance/alarm     | {}                        | 200 | "header"
-            /v3/kv/range              |                           | 400 | "error":"etcdserver: key is not provided"
-            /v3/kv/put                | {"key":"!"}               | 400 | invalid value for the field key
-            /v3/kv/put                | {"key":"YQ==","lease":5}  | 404 | "code":5
-            /v3/kv/txn                | {"success":[{}]}          | 400 | etcdserver: key not found
-            /v3/lock/lock             | {"name":"YQ==","lease":5} | 500 | etcdserver: requested lease not found
-            /v3/election/leader       | {"name":"YQ=="}           | 500 | election: no leader
-            /v3/auth/authenticate     | {}                        | 400 | etcdserver: authentication is not enabled
-            /v3/auth/enable           | {}                        | 501 | /v3/auth/enable is not supported
-            /v3/nothing               | {}                        | 404 | Not Found
-            /v2/keys                  |                           | 404 | 404 page not found
-            """)
+        /version                  |                           | 200 | "etcdserver":"3.5.24"
+        /livez?verbose            |                           | 200 | [+]serializable_read ok
+        /livez/linearizable_read  |                           | 404 | 404 page not found
+        /v3beta/auth/status       | {}                        | 200 | "authRevision":"1"
+        /v3/maintenance/status    | {}                        | 200 | "version":"3.5.24"
+        /v3/maintenance/alarm     | {}                        | 200 | "header"
+        /v3/kv/range              |                           | 400 | "error":"etcdserver: key is not provided"
+        /v3/kv/put                | {"key":"!"}               | 400 | invalid value for the field key
+        /v3/kv/put                | {"key":"YQ==","lease":5}  | 404 | "code":5
+        /v3/kv/txn                | {"success":[{}]}          | 400 | etcdserver: key not found
+        /v3/lock/lock             | {"name":"YQ==","lease":5} | 500 | etcdserver: requested lease not found
+        /v3/election/leader       | {"name":"YQ=="}           | 500 | election: no leader
+        /v3/auth/authenticate     | {}                        | 400 | etcdserver: authentication is not enabled
+        /v3/auth/enable           | {}                        | 501 | /v3/auth/enable is not supported
+        /v3/nothing               | {}                        | 404 | Not Found
+        /v2/keys                  |                           | 404 | 404 page not found
+        """)
     void gatewayResponds(String path, String body, int status, String text) throws Exception {
         HttpResponse<String> response = send(path, body == null ? "" : body);
         assertThat(response.body()).contains(text);

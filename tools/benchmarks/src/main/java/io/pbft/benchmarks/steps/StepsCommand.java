@@ -20,6 +20,7 @@ import java.math.BigDecimal;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.List;
+import java.util.Locale;
 import java.util.Map;
 import java.util.TreeMap;
 import java.util.function.Consumer;
@@ -62,13 +63,17 @@ public final class StepsCommand implements Runnable {
         List<Cost> all = rank(cases.stream(), 1);
         PrintWriter out = spec.commandLine().getOut();
         out.printf(
+                Locale.ROOT,
                 "%5.1f ns per step: the median of %d cases%n",
-                all.get(all.size() / 2).nanosPerStep(), all.size());
+                all.get(all.size() / 2).nanosPerStep(),
+                all.size());
         rank(all.stream().limit(FINALISTS).map(Cost::of), 3)
                 .subList(0, 10)
                 .forEach(cost -> out.printf(
+                        Locale.ROOT,
                         "%5.1f ns per step: %s%n",
-                        cost.nanosPerStep(), cost.of().name()));
+                        cost.nanosPerStep(),
+                        cost.of().name()));
     }
 
     private static Map<String, Consumer<State>> workOn(Bytes json) {

@@ -108,8 +108,11 @@ final class ConsortiumUpgrade {
             String address = "127.0.0.1:" + (BASE_PORT + id);
             save(released, org + ".org", "org create --dir @" + org + " --name " + org + " --replica " + address);
         }
-        save(released, "genesis", "genesis build --threshold 3 --parameter ledger=1 --service @jars/registry-1.jar"
-                + " @acme.org @birch.org @cedar.org @delta.org");
+        save(
+                released,
+                "genesis",
+                "genesis build --threshold 3 --parameter ledger=1 --service @jars/registry-1.jar"
+                        + " @acme.org @birch.org @cedar.org @delta.org");
         String approvals = approve(released, "genesis", "genesis", FOUNDERS);
         for (String org : FOUNDERS) {
             pbft(released, "genesis install --dir @" + org + " @genesis" + approvals);
@@ -145,18 +148,21 @@ final class ConsortiumUpgrade {
     private void step(String what) throws Exception {
         processes.step(what);
         long executed = number(status(0), "lastExecuted");
-        await("reach a checkpoint after " + executed, all -> all.stream()
-                .allMatch(status -> number(status, "stableCheckpoint") >= executed));
+        await(
+                "reach a checkpoint after " + executed,
+                all -> all.stream().allMatch(status -> number(status, "stableCheckpoint") >= executed));
     }
 
     /** Returns the sequence number at which all replicas have the same state and a complete ledger. */
     private long awaitCommonState(String backup) throws Exception {
         // A backup makes the replicas certify a head that covers the last operation.
         long seq = number(pbft(today, "backup @" + backup + " --dir @acme --id 0 --json"), "seq");
-        await("agree on the state at " + seq, all -> all.stream()
-                .allMatch(status -> number(status, "stableCheckpoint") >= seq
-                        && number(status, "missingEntries") == 0
-                        && field(status, "stateRoot").equals(field(all.get(0), "stateRoot"))));
+        await(
+                "agree on the state at " + seq,
+                all -> all.stream()
+                        .allMatch(status -> number(status, "stableCheckpoint") >= seq
+                                && number(status, "missingEntries") == 0
+                                && field(status, "stateRoot").equals(field(all.get(0), "stateRoot"))));
         System.out.println("The states agree at sequence number " + seq + ".");
         return seq;
     }
@@ -225,7 +231,8 @@ final class ConsortiumUpgrade {
         return processes.command(
                 version,
                 Stream.of(line.split(" "))
-                        .map(word -> word.startsWith("@") ? file(word.substring(1)).toString() : word)
+                        .map(word ->
+                                word.startsWith("@") ? file(word.substring(1)).toString() : word)
                         .toArray(String[]::new));
     }
 

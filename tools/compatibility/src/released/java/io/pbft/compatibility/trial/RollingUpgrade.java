@@ -87,7 +87,8 @@ final class RollingUpgrade {
             if (!BEFORE_PINNED_JARS.contains(release)) {
                 System.out.println("Upgrading a consortium from " + release);
                 try (UpgradeProcesses processes = new UpgradeProcesses(released, today)) {
-                    new ConsortiumUpgrade(processes).run(servicesToActivate(release).contains(FEATURES));
+                    new ConsortiumUpgrade(processes)
+                            .run(servicesToActivate(release).contains(FEATURES));
                 }
             }
             System.out.println("No operation was refused, lost or done twice.");

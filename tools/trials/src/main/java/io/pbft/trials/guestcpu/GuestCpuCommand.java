@@ -14,6 +14,7 @@ import java.nio.file.Path;
 import java.nio.file.attribute.PosixFilePermissions;
 import java.time.Duration;
 import java.util.Arrays;
+import java.util.Locale;
 import java.util.concurrent.Callable;
 import java.util.zip.CRC32;
 import picocli.CommandLine.Command;
@@ -49,12 +50,13 @@ public final class GuestCpuCommand implements Callable<Integer> {
             byte[] expected = runQemu(emulator, code);
             CRC32 checksum = new CRC32();
             checksum.update(expected);
-            System.out.printf("Seed %d: QEMU's output has the checksum %x%n", seed, checksum.getValue());
+            System.out.printf(Locale.ROOT, "Seed %d: QEMU's output has the checksum %x%n", seed, checksum.getValue());
             failures += matchesQemu("interpreter", expected, run(code, new Processor(0))) ? 0 : 1;
             failures += matchesQemu("translator", expected, run(code, new Processor(3))) ? 0 : 1;
             records += expected.length / RandomProgram.RECORD_BYTES;
         }
-        System.out.printf("Compared %,d results of %d programs. %d runs differed.%n", records, programs, failures);
+        System.out.printf(
+                Locale.ROOT, "Compared %,d results of %d programs. %d runs differed.%n", records, programs, failures);
         return failures == 0 ? 0 : 1;
     }
 
@@ -92,8 +94,12 @@ public final class GuestCpuCommand implements Callable<Integer> {
         if (mismatch >= 0) {
             int record = mismatch / RandomProgram.RECORD_BYTES;
             System.out.printf(
-                    "  The %s differs in record %d (instruction, x, f, illegal count and fcsr):%n", engine, record);
-            System.out.printf("    QEMU %s%n    pbft %s%n", describe(expected, record), describe(actual, record));
+                    Locale.ROOT,
+                    "  The %s differs in record %d (instruction, x, f, illegal count and fcsr):%n",
+                    engine,
+                    record);
+            System.out.printf(
+                    Locale.ROOT, "    QEMU %s%n    pbft %s%n", describe(expected, record), describe(actual, record));
         }
         return mismatch < 0;
     }
@@ -102,6 +108,7 @@ public final class GuestCpuCommand implements Callable<Integer> {
         int start = record * RandomProgram.RECORD_BYTES;
         ByteBuffer in = ByteBuffer.wrap(Arrays.copyOfRange(output, start, start + RandomProgram.RECORD_BYTES))
                 .order(ByteOrder.LITTLE_ENDIAN);
-        return "%08x %016x %016x %016x".formatted((int) in.getLong(), in.getLong(), in.getLong(), in.getLong());
+        return String.format(
+                Locale.ROOT, "%08x %016x %016x %016x", (int) in.getLong(), in.getLong(), in.getLong(), in.getLong());
     }
 }

@@ -39,16 +39,16 @@ final class KafkaProcesses implements AutoCloseable {
             log4j.rootLogger=INFO, out
             log4j.appender.out=org.apache.log4j.ConsoleAppender
             log4j.appender.out.layout=org.apache.log4j.PatternLayout
-            log4j.appender.out.layout.ConversionPattern=%d{ISO8601} %p %m (%c)%n
+            log4j.appender.out.layout.ConversionPattern=%s{ISO8601} %p %m (%c)%n
             """);
         Path settings = directory.resolve("broker-" + id + ".properties");
         Files.writeString(
                 settings, """
-                    broker.id=%d
-                    listeners=PLAINTEXT://127.0.0.1:%d
+                    broker.id=%s
+                    listeners=PLAINTEXT://127.0.0.1:%s
                     log.dirs=%s
                     zookeeper.connect=%s
-                    offsets.topic.replication.factor=%d
+                    offsets.topic.replication.factor=%s
                     offsets.topic.num.partitions=3
                     """.formatted(id, ports.get(id), directory.resolve("broker-" + id), zookeeper, ports.size()));
         List<String> jvm = new ArrayList<>(BROKER_JVM_OPTIONS);

@@ -16,6 +16,7 @@ import java.nio.file.Path;
 import java.time.Duration;
 import java.util.Comparator;
 import java.util.List;
+import java.util.Locale;
 import java.util.Objects;
 import java.util.concurrent.Callable;
 import java.util.stream.Stream;
@@ -84,7 +85,7 @@ public final class SystemCallsCommand implements Callable<Integer> {
                 reportFirstDifference(seed, expected, actual);
             }
         }
-        System.out.printf("%d of %d runs differ (%d results compared).%n", different, seeds + 1, lines);
+        System.out.printf(Locale.ROOT, "%d of %d runs differ (%d results compared).%n", different, seeds + 1, lines);
         return different == 0 ? 0 : 1;
     }
 
@@ -129,6 +130,7 @@ public final class SystemCallsCommand implements Callable<Integer> {
             line++;
         }
         System.out.printf(
+                Locale.ROOT,
                 "Seed %d, line %d:%n  Linux: %s%n  guest: %s%n",
                 seed,
                 line + 1,

@@ -67,15 +67,15 @@ public final class ControlPlane implements AutoCloseable {
         Path tokens = Files.writeString(directory.resolve("tokens.csv"), token + ",admin,admin,system:masters\n");
         Path key = Files.writeString(directory.resolve("service-accounts.pem"), newSigningKey());
         Files.writeString(kubeconfig(), """
-                apiVersion: v1
-                kind: Config
-                current-context: trial
-                clusters:
-                  - name: trial
-                    cluster: {server: "https://127.0.0.1:%d", certificate-authority: apiserver.crt}
-                users: [{name: admin, user: {token: "%s"}}]
-                contexts: [{name: trial, context: {cluster: trial, user: admin}}]
-                """.formatted(port, token));
+            apiVersion: v1
+            kind: Config
+            current-context: trial
+            clusters:
+              - name: trial
+                cluster: {server: "https://127.0.0.1:%s", certificate-authority: apiserver.crt}
+            users: [{name: admin, user: {token: "%s"}}]
+            contexts: [{name: trial, context: {cluster: trial, user: admin}}]
+            """.formatted(port, token));
         List<String> arguments = new ArrayList<>(List.of(
                 "--etcd-servers=" + etcd,
                 "--bind-address=127.0.0.1",

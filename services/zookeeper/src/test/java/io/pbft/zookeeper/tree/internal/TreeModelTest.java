@@ -8,6 +8,7 @@ import io.pbft.zookeeper.tree.Acl;
 import io.pbft.zookeeper.tree.Write;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Locale;
 import java.util.Optional;
 import java.util.Random;
 import java.util.TreeMap;
@@ -45,7 +46,7 @@ class TreeModelTest {
             if (above == null) {
                 return Errors.NO_NODE;
             }
-            String made = (flags & 2) == 0 ? path : path + String.format("%010d", above.created);
+            String made = (flags & 2) == 0 ? path : path + String.format(Locale.ROOT, "%010d", above.created);
             if (nodes.containsKey(made)) {
                 return Errors.NODE_EXISTS;
             }
