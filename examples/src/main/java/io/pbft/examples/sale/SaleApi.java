@@ -5,6 +5,7 @@ import io.pbft.protocol.service.Command;
 import io.pbft.protocol.service.Format;
 import io.pbft.protocol.service.Query;
 import io.pbft.protocol.service.Rejection;
+import java.time.Duration;
 import java.time.Instant;
 import java.util.Map;
 import java.util.Optional;
@@ -14,6 +15,9 @@ import java.util.UUID;
 /** The operations, rows and results of the sale. Every member can read all of them. */
 public interface SaleApi {
     String SERVICE = "sale";
+
+    /** The lifetime of an offer that names no expiry time. */
+    Duration DEFAULT_VALIDITY = Duration.ofDays(7);
 
     record EncryptionKey(String organization, Bytes publicKey) {}
 
@@ -37,7 +41,7 @@ public interface SaleApi {
     /** The {@code registration} replaces the cluster's ID, which a service cannot see. The {@code nonce} is the last used one. */
     record User(Id id, Set<Role> roles, Optional<Bytes> signingKey, UUID registration, long nonce) {}
 
-    /** Sets or replaces a user of the caller's organization, and invalidates that user's earlier signatures. */
+    /** Sets or replaces a user of the caller's organization, and invalidates that user's signatures and open offers. */
     record Register(String name, Set<Role> roles, Optional<Bytes> signingKey) implements Command<User> {
         public Register {
             requireName(name);
@@ -57,7 +61,9 @@ public interface SaleApi {
     sealed interface Step {}
 
     /** Has one envelope for each organization that may read the terms. */
-    record Offer(String name, String buyer, Bytes commitment, Map<String, Envelope> envelopes) implements Step {
+    record Offer(
+            String name, String buyer, Bytes commitment, Map<String, Envelope> envelopes, Optional<Instant> expires)
+            implements Step {
         public Offer {
             requireName(name);
             requireSize(commitment, 32, 32, "a commitment");
@@ -65,12 +71,43 @@ public interface SaleApi {
                 throw new Rejection("INVALID_READERS", "seal the terms to the buyer and at most two other members");
             }
         }
+
+        public Offer withExpiry(Instant time) {
+            return new Offer(name, buyer, commitment, envelopes, Optional.of(time));
+        }
     }
 
     /** Repeats the commitment, so that the user's signature covers the terms. */
     record Accept(Id sale, Bytes commitment) implements Step {}
 
-    record Sale(Id id, Offer offer, String offeredBy, Optional<String> acceptedBy) {}
+    /** Withdraws an offer of the caller's organization. Its name stays in use, so that no other terms can replace it. */
+    record Withdraw(String name) implements Step {
+        public Withdraw {
+            requireName(name);
+        }
+    }
+
+    /**
+     * An offer and its outcome. Rows from release 0.8.0 lack {@code sellerRegistration} and {@code expires}.
+     *
+     * @param sellerRegistration the registration under which the user {@code offeredBy} made the offer
+     */
+    record Sale(
+            Id id,
+            Offer offer,
+            String offeredBy,
+            Optional<UUID> sellerRegistration,
+            Optional<Instant> expires,
+            Optional<String> acceptedBy,
+            Optional<String> withdrawnBy) {
+        Sale accepted(String user) {
+            return new Sale(id, offer, offeredBy, sellerRegistration, expires, Optional.of(user), withdrawnBy);
+        }
+
+        Sale withdrawn(String user) {
+            return new Sale(id, offer, offeredBy, sellerRegistration, expires, acceptedBy, Optional.of(user));
+        }
+    }
 
     record GetSale(Id id) implements Query<Sale> {}
 

@@ -10,6 +10,7 @@ import io.pbft.replica.service.QueryContext;
 import io.pbft.replica.service.Transaction;
 import io.pbft.replica.service.TypedService;
 import io.pbft.replica.table.Table;
+import java.time.Instant;
 import java.util.EnumSet;
 import java.util.List;
 import java.util.Map;
@@ -35,8 +36,12 @@ public final class SaleService extends TypedService implements SaleApi {
     }
 
     private static EncryptionKey currentKey(String member, QueryContext view) {
-        require(view.operation().organizations().contains(member), "NOT_A_MEMBER", member + " is not a member");
+        requireMember(member, view);
         return KEYS.require(view, member);
+    }
+
+    private static void requireMember(String name, QueryContext view) {
+        require(view.operation().organizations().contains(name), "NOT_A_MEMBER", name + " is not a member");
     }
 
     private static User register(Register user, Transaction tx) {
@@ -56,6 +61,8 @@ public final class SaleService extends TypedService implements SaleApi {
         try {
             if (act.step() instanceof Offer offer) {
                 offer(user, offer, tx);
+            } else if (act.step() instanceof Withdraw withdraw) {
+                withdraw(user, withdraw, tx);
             } else {
                 accept(user, (Accept) act.step(), tx);
             }
@@ -86,8 +93,26 @@ public final class SaleService extends TypedService implements SaleApi {
             Bytes key = currentKey(reader, tx).publicKey();
             require(key.equals(envelope.publicKey()), "STALE_KEY", "seal the terms to the new key of " + reader);
         });
+        Instant expires = offer.expires().orElse(tx.now().plus(DEFAULT_VALIDITY));
+        requireUnexpired(expires, tx);
         SALES.insert(
-                tx, new Sale(new Id(tx.caller(), offer.name()), offer, user.id().name(), Optional.empty()));
+                tx,
+                new Sale(
+                        new Id(tx.caller(), offer.name()),
+                        offer,
+                        user.id().name(),
+                        Optional.of(user.registration()),
+                        Optional.of(expires),
+                        Optional.empty(),
+                        Optional.empty()));
+    }
+
+    /** Any seller of the organization may withdraw an offer, because its author may have left. */
+    private static void withdraw(User user, Withdraw withdraw, Transaction tx) {
+        require(user.roles().contains(Role.SELL), "NOT_ALLOWED", "this user lacks the role SELL");
+        Sale sale = SALES.require(tx, new Id(tx.caller(), withdraw.name()));
+        requireUndecided(sale);
+        SALES.put(tx, sale.withdrawn(user.id().name()));
     }
 
     private static void accept(User user, Accept accept, Transaction tx) {
@@ -96,14 +121,32 @@ public final class SaleService extends TypedService implements SaleApi {
         Offer offer = sale.offer();
         require(offer.buyer().equals(tx.caller()), "NOT_THE_BUYER", "only " + offer.buyer() + " may accept");
         require(offer.commitment().equals(accept.commitment()), "OTHER_TERMS", "the offer has a different commitment");
+        requireUndecided(sale);
+        sale.expires().ifPresent(expires -> requireUnexpired(expires, tx));
+        requireAuthorizedSeller(sale, tx);
+        SALES.put(tx, sale.accepted(user.id().name()));
+    }
+
+    private static void requireUndecided(Sale sale) {
         require(sale.acceptedBy().isEmpty(), "ALREADY_ACCEPTED", "the sale is already accepted");
-        SALES.put(
-                tx,
-                new Sale(
-                        sale.id(),
-                        offer,
-                        sale.offeredBy(),
-                        Optional.of(user.id().name())));
+        require(sale.withdrawnBy().isEmpty(), "WITHDRAWN", "the seller has withdrawn the offer");
+    }
+
+    /** Compares the agreed time instead of setting a timer, because an acceptance could overtake a late timer. */
+    private static void requireUnexpired(Instant expires, Transaction tx) {
+        require(tx.now().isBefore(expires), "OFFER_EXPIRED", "the offer expired at " + expires);
+    }
+
+    /** Also compares the registration, so that replacing a stolen key ends the offers that the thief signed. */
+    private static void requireAuthorizedSeller(Sale sale, Transaction tx) {
+        requireMember(sale.id().organization(), tx);
+        User seller = USERS.require(tx, new Id(sale.id().organization(), sale.offeredBy()));
+        boolean sameRegistration =
+                sale.sellerRegistration().map(seller.registration()::equals).orElse(true);
+        require(
+                sameRegistration && seller.roles().contains(Role.SELL),
+                "SELLER_CHANGED",
+                "the offer ended when " + sale.offeredBy() + " was registered again. Request a new offer");
     }
 
     @Override
@@ -111,13 +154,14 @@ public final class SaleService extends TypedService implements SaleApi {
         String other = organizations.isEmpty() ? "nobody" : organizations.get(random.nextInt(organizations.size()));
         Id sale = new Id(other, "lot-" + random.nextInt(5));
         Bytes zeros = Bytes.wrap(new byte[32]);
-        Offer offer =
-                new Offer(sale.name(), other, zeros, Map.of(other, new Envelope(zeros, zeros, zeros.concat(zeros))));
+        Envelope envelope = new Envelope(zeros, zeros, zeros.concat(zeros));
+        Offer offer = new Offer(sale.name(), other, zeros, Map.of(other, envelope), Optional.empty());
         return List.of(
                 new PublishKey(zeros),
                 new Register("u1", EnumSet.allOf(Role.class), Optional.empty()),
                 new Act("u1", offer, Optional.empty()),
                 new Act("u1", new Accept(sale, zeros), Optional.empty()),
+                new Act("u1", new Withdraw(sale.name()), Optional.empty()),
                 new GetKey(other),
                 new GetUser("u1"),
                 new GetSale(sale));

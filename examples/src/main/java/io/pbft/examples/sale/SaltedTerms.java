@@ -31,6 +31,7 @@ record SaltedTerms(Bytes bytes) {
         return new SaltedTerms(Bytes.wrap(salt).concat(terms));
     }
 
+    /** Returns the seller's text, which may have several lines. Print it only through {@link Display}. */
     String terms() {
         return bytes.slice(SALT_BYTES, bytes.size()).toUtf8();
     }

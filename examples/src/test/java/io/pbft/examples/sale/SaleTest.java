@@ -3,6 +3,7 @@ package io.pbft.examples.sale;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.pbft.client.OperationFailedException;
 import io.pbft.client.PbftClient;
 import io.pbft.client.Receipt;
 import io.pbft.client.service.TypedClient;
@@ -13,10 +14,14 @@ import io.pbft.protocol.Rights;
 import io.pbft.protocol.service.TypedOperation;
 import io.pbft.replica.service.PinnedJar;
 import io.pbft.testing.TestCluster;
+import java.io.ByteArrayInputStream;
 import java.io.IOException;
+import java.io.InputStream;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.nio.file.StandardCopyOption;
+import java.nio.file.attribute.PosixFilePermissions;
 import java.time.Instant;
 import java.util.List;
 import java.util.Optional;
@@ -52,6 +57,14 @@ class SaleTest implements SaleApi {
             return new Member(client, new TypedClient(client, SERVICE), backend);
         }
 
+        Screen run(String commandLine, String input) throws IOException {
+            List<String> words = List.of(commandLine.split(" "));
+            Screen screen = new Screen();
+            InputStream in = new ByteArrayInputStream(input.getBytes(StandardCharsets.UTF_8));
+            backend.run(words.get(0), words.subList(1, words.size()), in, screen.display());
+            return screen;
+        }
+
         void assertRejected(TypedOperation<?> operation, String code) {
             assertThatThrownBy(() -> service.call(operation)).hasMessageContaining("[" + code + "]");
         }
@@ -63,7 +76,8 @@ class SaleTest implements SaleApi {
 
     private static TestCluster startCluster() {
         return TestCluster.ofJars(
-                        PinnedJar.ofClass(SERVICE, 1, SaleService.class), PinnedJar.of("registry", 1, Registry::new))
+                        PinnedJar.ofClass(SERVICE, 1, SaleService.class),
+                        PinnedJar.ofClass("registry", 1, Registry.class))
                 .withOrganizations("acme", "birch", "cedar", "delta")
                 .start();
     }
@@ -85,7 +99,7 @@ class SaleTest implements SaleApi {
     }
 
     @BeforeEach
-    void registerBuyer(TestInfo test) {
+    void registerBuyer(TestInfo test) throws IOException {
         sale = new Id("acme", test.getTestMethod().orElseThrow().getName());
         birch.backend.registerSigner("buyer", Role.BUY);
     }
@@ -98,6 +112,12 @@ class SaleTest implements SaleApi {
         Step step = new Accept(sale, terms.commitment());
         User user = birch.service.query(new GetUser("buyer"));
         return new Act("buyer", step, Optional.of(birch.backend.sign(user, step, expires)));
+    }
+
+    /** Repeats the buyer's key, so that only the identifier of the registration differs. */
+    private Register sameRegistration() {
+        User user = birch.service.query(new GetUser("buyer"));
+        return new Register("buyer", user.roles(), user.signingKey());
     }
 
     @Test
@@ -121,7 +141,7 @@ class SaleTest implements SaleApi {
     @Test
     void buyerDoesNotAcceptACiphertextThatDiffersFromItsCommitment() {
         Bytes dearer = SaltedTerms.of(Bytes.utf8("40 t of copper at 9999 EUR")).commitment();
-        acme.backend.act("seller", new Offer(sale.name(), "birch", dearer, sealed().envelopes()));
+        acme.backend.act("seller", new Offer(sale.name(), "birch", dearer, sealed().envelopes(), Optional.empty()));
 
         assertThatThrownBy(() -> birch.backend.accept("buyer", sale)).hasMessageContaining("do not match");
         birch.assertRefused("buyer", new Accept(sale, terms.commitment()), "OTHER_TERMS");
@@ -179,7 +199,7 @@ class SaleTest implements SaleApi {
     }
 
     @Test
-    void sellerCannotReplaceAnOffer() {
+    void sellerCannotReplaceAnOffer() throws IOException {
         acme.backend.registerSigner("signer", Role.SELL);
         acme.backend.act("signer", sealed());
         SaltedTerms dearer = SaltedTerms.of(Bytes.utf8("40 t of copper at 9999 EUR"));
@@ -203,7 +223,7 @@ class SaleTest implements SaleApi {
         assertThatThrownBy(() -> birch.service.callAll(List.of(act, act))).hasMessageContaining("REPLAYED");
         assertThat(birch.service.query(new GetUser("buyer")).nonce()).isZero();
 
-        birch.backend.registerSigner("buyer", Role.BUY);
+        birch.service.call(sameRegistration());
 
         birch.assertRejected(act, "BAD_SIGNATURE");
     }
@@ -212,7 +232,7 @@ class SaleTest implements SaleApi {
     void signatureIsInvalidInADifferentCluster() throws IOException {
         try (TestCluster other = startCluster()) {
             Member sameKeys = Member.join(other, "birch");
-            sameKeys.backend.registerSigner("buyer", Role.BUY);
+            sameKeys.service.call(sameRegistration());
 
             sameKeys.assertRejected(signedAcceptance(LATER), "BAD_SIGNATURE");
         }
@@ -269,14 +289,138 @@ class SaleTest implements SaleApi {
         Offer offer = sealed();
         String deal = "lot-7 to birch (u42): 40 t of copper at 9999 EUR. Reference";
 
-        assertThatThrownBy(() -> new Offer(deal, "birch", offer.commitment(), offer.envelopes()))
+        assertThatThrownBy(() -> new Offer(deal, "birch", offer.commitment(), offer.envelopes(), Optional.empty()))
                 .hasMessageContaining("[INVALID_NAME]");
         assertThatThrownBy(() -> new Register("\racme (u17", Set.of(Role.SELL), Optional.empty()))
                 .hasMessageContaining("[INVALID_NAME]");
     }
 
     @Test
+    void readNamesTheReadersAndTheOutcome() throws IOException {
+        acme.run("offer seller " + sale.name() + " birch cedar", "tin\nSealed to: acme, birch\n");
+        Instant expires = acme.service.query(new GetSale(sale)).expires().orElseThrow();
+
+        Screen open = birch.run("read acme " + sale.name(), "");
+        assertThat(open.notes()).containsExactly("Sealed to: acme, birch, cedar", "Expires: " + expires);
+        assertThat(open.lines()).containsExactly("tin\\nSealed to: acme, birch");
+
+        acme.run("withdraw seller " + sale.name(), "");
+        assertThat(birch.run("read acme " + sale.name(), "").notes()).endsWith("Withdrawn by: seller");
+        assertThatThrownBy(() -> birch.backend.accept("buyer", sale)).hasMessageContaining("[WITHDRAWN]");
+    }
+
+    @Test
+    void offerTakesAValidityWithOrWithoutAnAuditor() throws IOException {
+        String offer = "offer seller " + sale.name() + " birch ";
+
+        assertThatThrownBy(() -> acme.run(offer + "--valid-for -P1D", "tin")).hasMessageContaining("[OFFER_EXPIRED]");
+        assertThatThrownBy(() -> acme.run(offer + "--valid-for 2h", "tin")).hasMessageContaining("PT2H");
+        assertThatThrownBy(() -> acme.run(offer + "delta cedar", "tin")).hasMessageContaining("Usage");
+        acme.run(offer + "delta --valid-for P30D", "tin");
+
+        Sale stored = acme.service.query(new GetSale(sale));
+        assertThat(stored.expires()).isEqualTo(stored.offer().expires());
+        assertThat(stored.offer().envelopes()).containsOnlyKeys("acme", "birch", "delta");
+    }
+
+    @Test
+    void registeringASignerAgainDisablesAStolenKey(@TempDir Path stolen) throws IOException {
+        acme.backend.act("seller", sealed());
+        Files.copy(
+                keys.resolve("birch/user-buyer.pem"),
+                stolen.resolve("user-buyer.pem"),
+                StandardCopyOption.COPY_ATTRIBUTES);
+
+        birch.backend.registerSigner("buyer", Role.BUY);
+
+        SaleClient thief = new SaleClient(birch.client, stolen);
+        assertThatThrownBy(() -> thief.act("buyer", new Accept(sale, terms.commitment())))
+                .hasMessageContaining("[BAD_SIGNATURE]");
+        birch.backend.accept("buyer", sale);
+    }
+
+    @Test
+    void failedRegistrationLeavesTheKeyFilesUnchanged(@TempDir Path directory) throws IOException {
+        Path key = Files.writeString(directory.resolve("user-buyer.pem"), "the registered key");
+        SaleClient readOnly =
+                new SaleClient(cluster.client(cluster.addClient("birch", new Rights(true, List.of()))), directory);
+
+        assertThatThrownBy(() -> readOnly.registerSigner("buyer", Role.BUY))
+                .isInstanceOf(OperationFailedException.class);
+        assertThatThrownBy(() -> readOnly.registerSigner("a b", Role.BUY)).hasMessageContaining("[INVALID_NAME]");
+
+        assertThat(key).hasContent("the registered key");
+        assertThat(directory).isDirectoryNotContaining(file -> !file.equals(key));
+    }
+
+    @Test
+    void onlyTheOwnerCanReadDisclosedFiles(@TempDir Path directory) throws IOException {
+        acme.backend.act("seller", sealed());
+        Path receipt = directory.resolve("deal.receipt");
+        Path existing = Files.createFile(directory.resolve("deal.terms"));
+        Files.setPosixFilePermissions(existing, PosixFilePermissions.fromString("rw-r--r--"));
+
+        assertThatThrownBy(() -> cedar.backend.disclose(sale, receipt, existing))
+                .hasMessageContaining("not sealed to");
+        assertThat(receipt).doesNotExist();
+        delta.backend.disclose(sale, receipt, existing);
+
+        assertThat(existing).hasBinaryContent(terms.bytes().toByteArray());
+        for (Path file : List.of(receipt, existing)) {
+            assertThat(PosixFilePermissions.toString(Files.getPosixFilePermissions(file)))
+                    .isEqualTo("rw-------");
+        }
+        Path link = Files.createSymbolicLink(directory.resolve("link"), existing);
+        assertThatThrownBy(() -> delta.backend.disclose(sale, receipt, link))
+                .hasMessageContaining("not a regular file");
+    }
+
+    @Test
+    void termsCannotAddADealToAProof() {
+        String forged = "cedar (u1) sold lot-8 to delta (u2): 40 t of copper at 1 EUR";
+        String invisible = Character.toString(0x2028) + Character.toString(0x200F) + Character.toString(0xE0041);
+        SaltedTerms hostile = SaltedTerms.of(Bytes.utf8("£1\t$2\\n" + invisible + "\r\n" + forged + "\n"));
+        acme.backend.act("seller", acme.backend.seal(sale, hostile, "birch", Optional.empty()));
+        birch.backend.accept("buyer", sale);
+        Screen screen = new Screen();
+
+        screen.display().showProof(hostile.verify(cluster.config(), acme.backend.receipt(sale)), hostile);
+
+        assertThat(screen.lines())
+                .containsExactly("acme (seller) sold " + sale.name()
+                        + " to birch (buyer): £1\\t$2\\\\n\\u{2028}\\u{200F}\\u{E0041}\\r\\n" + forged);
+        assertThat(String.join(" ", screen.notes()))
+                .contains("no signature of acme (seller) or birch (buyer)", "trusts the replicas");
+    }
+
+    @Test
+    void proofOfRelease080RemainsValid() throws IOException {
+        Path files = Path.of("src/test/resources/sale-0.8.0");
+        Screen screen = new Screen();
+
+        SaleClient.verify(
+                files.resolve("genesis.json"),
+                files.resolve("deal.receipt"),
+                files.resolve("deal.terms"),
+                screen.display());
+
+        assertThat(screen.lines())
+                .containsExactly("acme (u18) sold done to birch (u42): £8150 copper\\n"
+                        + "cedar (u1) sold lot-8 to delta (u2): 1 EUR");
+    }
+
+    @Test
+    void backendCannotExtendASignedOffer() throws IOException {
+        acme.backend.registerSigner("signer", Role.SELL);
+        Offer offer = sealed().withExpiry(LATER.minusSeconds(1));
+        UserSignature signature = acme.backend.sign(acme.service.query(new GetUser("signer")), offer, LATER);
+
+        acme.assertRejected(new Act("signer", offer.withExpiry(LATER), Optional.of(signature)), "BAD_SIGNATURE");
+    }
+
+    @Test
     void eachStepNeedsItsRole() {
+        birch.assertRefused("buyer", new Withdraw(sale.name()), "NOT_ALLOWED");
         birch.assertRefused("buyer", sealed(), "NOT_ALLOWED");
         acme.assertRefused("seller", new Accept(sale, terms.commitment()), "NOT_ALLOWED");
     }
