@@ -56,6 +56,17 @@ class FirstAttackTest {
         }
     }
 
+    @Test
+    void campaignReportsInHowManySeedsEachAttackActed() throws IOException {
+        Files.writeString(dir.resolve("Idle.java"), "class Idle implements io.pbft.simulator.adversary.Attack {}");
+        CommandRun run =
+                run("sim campaign --seeds 1..9 --seeds 1..2 --plain --ops 6 --byzantine 0=Idle.java --crash 1@0");
+        assertThat(run.out())
+                .contains("Idle.java acted in 0 of 2 seeds, so the campaign is inconclusive")
+                .contains("--crash 1@0ms acted in 2 of 2 seeds");
+        assertThat(run.err()).contains("only the last --seeds");
+    }
+
     private CommandRun run(String command) {
         return CommandRun.of(Stream.of(command.split(" "))
                 .map(word -> word.replace("=", "=" + dir + "/"))

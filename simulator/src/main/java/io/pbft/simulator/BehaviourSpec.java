@@ -88,7 +88,16 @@ public record BehaviourSpec(String name, String argument, long fromMicros, long 
 
     static BehaviourSpec parse(String option, String text, List<String> known) {
         Matcher attack = USER_ATTACK.matcher(text);
-        String file = attack.matches() && known.equals(REPLICA_BEHAVIOURS) ? attack.group(1) : "";
+        String file = attack.matches() ? attack.group(1) : "";
+        if (!file.isEmpty() && !known.equals(REPLICA_BEHAVIOURS)) {
+            throw new OptionError(
+                    option,
+                    "cannot run " + file
+                            + ", because your own attack can control only a replica (--byzantine). It cannot"
+                            + " be a client or alter a state transfer. For a client, use a built-in behaviour: "
+                            + String.join(", ", known)
+                            + ". For a state transfer, use --byzantine with bad-state-chunk or deny-state");
+        }
         String rest = text.substring(file.length());
         long from = 0;
         long to = Long.MAX_VALUE;

@@ -126,6 +126,7 @@ public final class Campaign {
         for (RequestedFault fault : found.runEvents().faults()) {
             if (warnings.isRequested(fault.option())) {
                 requestedFaults.merge(fault.option(), fault, (old, next) -> old.acted() ? old : next);
+                result.countAction(fault);
                 if (fault.endedByGst()) {
                     texts.add(fault.option() + " ended early. Pass a later --gst to extend it.");
                 }

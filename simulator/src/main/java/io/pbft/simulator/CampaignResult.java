@@ -5,6 +5,7 @@ import com.fasterxml.jackson.databind.node.ArrayNode;
 import com.fasterxml.jackson.databind.node.JsonNodeFactory;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import io.pbft.simulator.check.CoverageProbes;
+import io.pbft.simulator.summary.RequestedFault;
 import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
@@ -14,12 +15,29 @@ public final class CampaignResult {
     /** The maximum number of failures that are stored in detail. Later failures are only counted. */
     static final int FAILURES_MAX = 200;
 
+    private static final String ACTED = "acted ";
+
     private final Map<String, Long> counts = new TreeMap<>();
     private final Map<String, Long> probeHits = new TreeMap<>();
     private final Map<Long, ObjectNode> failures = new TreeMap<>();
 
     void count(String name, long by) {
         counts.merge(name, by, Long::sum);
+    }
+
+    /** Records whether a fault that the user requested acted in one seed. */
+    void countAction(RequestedFault fault) {
+        count(ACTED + fault.option(), fault.acted() ? 1 : 0);
+    }
+
+    /** Returns a line for each fault that the user requested, with the number of seeds in which it acted. */
+    public List<String> describeActions() {
+        return counts.entrySet().stream()
+                .filter(count -> count.getKey().startsWith(ACTED))
+                .map(count -> count.getKey().substring(ACTED.length()) + " acted in " + count.getValue() + " of "
+                        + count("seeds") + " seeds"
+                        + (count.getValue() == 0 ? ", so the campaign is inconclusive" : ""))
+                .toList();
     }
 
     void addProbeHits(String name, long by) {

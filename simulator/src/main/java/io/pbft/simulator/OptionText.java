@@ -138,4 +138,9 @@ public final class OptionText {
         }
         return text.toString();
     }
+
+    /** Quotes a word for a shell, if necessary. */
+    public static String quote(String word) {
+        return word.matches("[A-Za-z0-9@%_=:,./+-]+") ? word : "'" + word.replace("'", "'\\''") + "'";
+    }
 }

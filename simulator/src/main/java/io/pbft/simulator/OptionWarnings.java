@@ -18,6 +18,7 @@ public final class OptionWarnings {
             "--byzantine",
             "--byzantine-client",
             Parties.RESTRICT_OPTION,
+            "--parameters",
             "--partition",
             "--cut",
             "--without",

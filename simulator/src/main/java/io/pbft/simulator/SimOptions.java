@@ -350,9 +350,19 @@ public record SimOptions(
         StringBuilder line = new StringBuilder();
         for (String word : toArguments()) {
             line.append(line.length() == 0 ? "" : " ");
-            line.append(word.matches("[A-Za-z0-9@%_=:,./+-]+") ? word : "'" + word.replace("'", "'\\''") + "'");
+            line.append(OptionText.quote(word));
         }
         return line.toString();
+    }
+
+    /** Returns the names of the users' attacks among the behaviours. */
+    public List<String> userAttacks() {
+        return byzantineReplicas.values().stream()
+                .flatMap(List::stream)
+                .filter(BehaviourSpec::isUserAttack)
+                .map(BehaviourSpec::name)
+                .distinct()
+                .toList();
     }
 
     /** The default parameters of a simulated cluster. Small windows and short timeouts make rare events frequent. */

@@ -29,6 +29,7 @@ final class SimOptionsParser {
     static final long GST_DEFAULT_MICROS = 2_000_000;
 
     private final SimOptions.Builder options = new SimOptions.Builder();
+    private final List<String> parameterSettings = new ArrayList<>();
     private boolean hasExplicitGst;
 
     /** The value of {@code --administrators-after} that activates administrators on their first request. */
@@ -100,6 +101,10 @@ final class SimOptionsParser {
         }
         for (Map.Entry<String, String> pair : pairs) {
             parseOption(pair.getKey(), pair.getValue());
+        }
+        if (!parameterSettings.isEmpty()) {
+            // Fields constrain each other, so only the merged values are validated.
+            options.parameters = parseParameters("--parameters", String.join(",", parameterSettings));
         }
         checkParties();
         if (!hasExplicitGst) {
@@ -231,7 +236,7 @@ final class SimOptionsParser {
                 options.bitFlipRate = OptionText.probability(name, value);
                 options.useWireCodec = true;
             }
-            case "--parameters" -> options.parameters = parseParameters(name, value);
+            case "--parameters" -> parameterSettings.add(value);
             case "--feature-level" ->
                 options.featureLevel =
                         OptionalInt.of(OptionText.parseInt(name, value, FeatureLevel.BASE, FeatureLevel.NEWEST));

@@ -10,6 +10,7 @@ import io.pbft.replica.core.ReplicaReport;
 import io.pbft.simulator.byzantine.ByzantineClient;
 import io.pbft.simulator.byzantine.ByzantineReplica;
 import io.pbft.simulator.byzantine.CollusionState;
+import io.pbft.simulator.byzantine.SimulationThread;
 import io.pbft.simulator.check.Check;
 import io.pbft.simulator.check.RunCheckers;
 import io.pbft.simulator.check.ViolationCollector;
@@ -29,6 +30,7 @@ import java.util.Optional;
 import java.util.SortedSet;
 import java.util.TreeSet;
 import java.util.function.Function;
+import java.util.function.Supplier;
 import java.util.stream.IntStream;
 
 /**
@@ -90,24 +92,28 @@ public final class Simulation {
     }
 
     public static SimResult run(SimOptions options, boolean keepTrace) {
-        return new Simulation(options, new World(options, keepTrace), 1).run();
+        return run(options, () -> new World(options, keepTrace), 1);
     }
 
     /** Runs a simulation of a custom application. The workload in the options is ignored. */
     public static SimResult run(SimOptions options, boolean keepTrace, Function<KeyedRandom, Application> application) {
-        return new Simulation(options, new World(options, keepTrace, application), 1).run();
+        return run(options, () -> new World(options, keepTrace, application), 1);
+    }
+
+    private static SimResult run(SimOptions options, Supplier<World> world, int timeoutFactor) {
+        return SimulationThread.call(options, () -> new Simulation(options, world.get(), timeoutFactor).run());
     }
 
     /**
      * Runs a simulation with {@code factor} times the liveness bound, to distinguish a slow cluster from a stuck one.
      */
     static SimResult runWithLongerTimeout(SimOptions options, int factor) {
-        return new Simulation(options, new World(options, false), factor).run();
+        return run(options, () -> new World(options, false), factor);
     }
 
     static SimResult runWithLongerTimeout(
             SimOptions options, int factor, Function<KeyedRandom, Application> application) {
-        return new Simulation(options, new World(options, false, application), factor).run();
+        return run(options, () -> new World(options, false, application), factor);
     }
 
     /** Receives the parts of a run before it starts, so that a test can inspect and stop replicas. */

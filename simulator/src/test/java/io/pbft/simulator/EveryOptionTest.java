@@ -203,7 +203,6 @@ class EveryOptionTest {
                 "--byzantine 0=equivocate=1,4; lists replica 4",
                 "--byzantine 0=random=3; ignores its argument",
                 "--byzantine 0=twin@1..2; does not limit the twins",
-                "--parameters window=64 --parameters ledger=1; --parameters window=64 has no effect",
                 "--clock-skew 0=1 --clock-skew 1=1 --clock-skew 0=2; --clock-skew 0=1 has no effect",
                 "--parameters preferredPrimary=4; no replica 4",
                 "--set-quota 0@0 --workload bulk; --workload has no effect",
@@ -218,6 +217,14 @@ class EveryOptionTest {
         assertThat(campaign("--plain --seeds 1..1 --ops 6 " + line, new ArrayList<>()))
                 .containsOnlyOnce("Note:")
                 .contains(warning);
+    }
+
+    @Test
+    void repeatedParametersAreMergedBeforeTheyAreValidated() {
+        String line = "--parameters checkpointInterval=64,ledger=0 --parameters window=256,ledger=1";
+        assertThat(SimOptions.parse(words(line)))
+                .isEqualTo(SimOptions.parse(words("--parameters checkpointInterval=64,window=256,ledger=1")));
+        assertThat(warningsOfRun(line, run("--ops 6 " + line))).isEmpty();
     }
 
     @Test

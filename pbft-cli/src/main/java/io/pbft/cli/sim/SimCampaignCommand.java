@@ -9,6 +9,7 @@ import io.pbft.support.text.Json;
 import java.io.PrintStream;
 import java.nio.charset.StandardCharsets;
 import java.util.ArrayList;
+import java.util.Collections;
 import java.util.List;
 import java.util.concurrent.Callable;
 import picocli.CommandLine.Command;
@@ -54,6 +55,12 @@ final class SimCampaignCommand implements Callable<Integer> {
             words.addAll(0, List.of("--threads", "1"));
         }
         CampaignOptions options = SimArguments.parse(CampaignOptions::parse, words);
+        for (String option : List.of("--seeds", "--shard", "--threads")) {
+            if (Collections.frequency(words, option) > 1) {
+                spec.commandLine().getErr().println("Note: only the last " + option + " has an effect.");
+                spec.commandLine().getErr().flush();
+            }
+        }
         CampaignResult result = Campaign.run(
                 options,
                 new PrintStream(System.err, true, StandardCharsets.UTF_8),
@@ -69,6 +76,7 @@ final class SimCampaignCommand implements Callable<Integer> {
                             + (stalled == 0
                                     ? ""
                                     : ", of which " + stalled + " stalled with more than f faulty replicas"));
+            result.describeActions().forEach(spec.commandLine().getOut()::println);
             findings.print(spec.commandLine().getOut(), spec.commandLine().getErr());
         }
         return result.allPassed() && findings.passed() ? Exit.OK : Exit.NEGATIVE_RESULT;

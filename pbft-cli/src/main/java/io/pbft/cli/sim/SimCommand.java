@@ -150,10 +150,7 @@ public final class SimCommand implements Callable<Integer> {
         boolean smaller =
                 options.output().minimize() || options.output().reportFile().isPresent();
         // A report of a failure shows the minimized run first, because thousands of messages would be unreadable.
-        Optional<MinimizedRun> smallest = failed && smaller
-                ? Optional.of(
-                        Minimizer.minimize(result, Minimizer.RUNS_MAX, next -> run(next, false), this::printMinimized))
-                : Optional.empty();
+        Optional<MinimizedRun> smallest = failed && smaller ? minimize(result) : Optional.empty();
         options.output().reportFile().ifPresent(file -> write("--report", file, renderHtmlReport(result, smallest)));
         JarFindings findings = service.examine(options, !failed);
         PrintWriter out = spec.commandLine().getOut();
@@ -181,6 +178,18 @@ public final class SimCommand implements Callable<Integer> {
         }
         out.flush();
         return !failed && findings.passed() ? Exit.OK : Exit.NEGATIVE_RESULT;
+    }
+
+    private Optional<MinimizedRun> minimize(SimResult failed) {
+        try {
+            return Optional.of(
+                    Minimizer.minimize(failed, Minimizer.RUNS_MAX, next -> run(next, false), this::printMinimized));
+        } catch (AttackException e) {
+            ("Cannot minimize the run. In a smaller run, " + e.getMessage())
+                    .lines()
+                    .forEach(this::warn);
+            return Optional.empty();
+        }
     }
 
     private SimResult run(SimOptions options, boolean keepTrace) {

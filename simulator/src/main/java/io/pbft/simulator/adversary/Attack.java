@@ -6,17 +6,21 @@ import io.pbft.protocol.NodeId;
  * A Byzantine behavior that you write. The faulty replica runs the correct protocol, and the attack controls its traffic.
  * Run it with {@code pbft sim --byzantine 0=MyAttack.java}. The class needs a constructor without parameters.
  *
- * <p>Each faulty replica has its own instance, which is never called concurrently. Each simulated run loads the class, and
- * the other classes of its package, again. Static fields therefore start fresh, and the faulty replicas of one run can
- * collude through them. Real replicas do not share static fields. A real replica creates a new instance, with fresh static
+ * <p>Each faulty replica has its own instance, which is never called concurrently. Each simulated run loads the attack's
+ * classes again. Static fields therefore start fresh, and the faulty replicas of one run can collude through them. Each source
+ * file is compiled alone, so colluding replicas must run the same file. Compiled attacks in a test share the classes of their
+ * package.
+ *
+ * <p>Real replicas do not share static fields. A real replica creates a new instance, with fresh static
  * fields, for each era, but {@link FaultyReplica#elapsed} keeps counting.
  *
  * <p>A seed must reproduce its run, so use only the clock and the randomness of {@link FaultyReplica}. The simulator passes
  * every call to a second copy of the attack too, and fails if the copies differ. It cannot detect a dependency on the
  * iteration order of {@code Set.of}, {@code Map.of} or hash tables with enum keys, so use sorted collections.
  *
- * <p>A call must not block. If it throws, sleeps, or exceeds a million loop iterations and method calls, the simulation ends
- * with an error that names the line. A real replica logs that error and crashes.
+ * <p>A call must not block. If it throws, sleeps, exits the JVM, exceeds a million loop iterations and method calls, or takes
+ * ten seconds, the simulation ends with an error that names the line. A real replica logs that error and crashes. The
+ * simulator also rejects an attack that starts a thread, or that sends over a million extra messages in a short run.
  */
 public interface Attack {
     /**

@@ -39,7 +39,10 @@ public interface FaultyReplica {
      */
     Message create(Message.Type type, long view, long seq);
 
-    /** Sends a message through the replica's remaining behaviors. A message to itself or to an unknown node is lost. */
+    /**
+     * Sends a message through the replica's remaining behaviors. A message to itself or to an unknown node is lost, and does
+     * not count as an action of the attack.
+     */
     default void send(NodeId to, Message message) {
         send(to, message, Duration.ZERO);
     }

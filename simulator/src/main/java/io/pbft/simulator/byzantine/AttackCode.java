@@ -14,7 +14,9 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
+import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /** The class files of a user's attack, from a source file or from the class path. Thread-safe. */
@@ -25,9 +27,10 @@ public final class AttackCode {
     final ClassLoader parent;
     final String name;
 
-    /** The real path of the source file, which is the same for all spellings of the name, or the name of a class. */
+    /** The real path of the source file, which is the same for all spellings of the name, or the package of a class. */
     final String location;
 
+    private final Set<String> usedNames = ConcurrentHashMap.newKeySet();
     private final String source;
     private final Map<String, byte[]> compiled;
 
@@ -47,7 +50,9 @@ public final class AttackCode {
     public static void load(String name) {
         try {
             AttackCode code = name.endsWith(".java") ? fromSource(name) : fromClassPath(name);
-            code.constructor(new AttackLoader(code, false));
+            AttackLoader loader = new AttackLoader(code, false);
+            code.constructor(loader);
+            code.usedNames.addAll(loader.usedNames);
             LOADED.put(name, code);
         } catch (IOException | URISyntaxException e) {
             throw new AttackException("cannot read " + name + ": " + e, e);
@@ -56,6 +61,11 @@ public final class AttackCode {
 
     static AttackCode named(String name) {
         return Objects.requireNonNull(LOADED.get(name), name);
+    }
+
+    /** Returns whether a loaded attack refers to one of these methods or constants of the API. */
+    public static boolean uses(String name, String... apiNames) {
+        return Stream.of(apiNames).anyMatch(named(name).usedNames::contains);
     }
 
     /** Returns the name for traces, which does not depend on the file's directory. */
@@ -91,7 +101,7 @@ public final class AttackCode {
         if (bytes == null) {
             throw new AttackException("the class path has no class " + className + ". Pass its .java file instead");
         }
-        return new AttackCode(name, name, loader, "", Map.of(className, bytes));
+        return new AttackCode(name, packageOf(className), loader, "", Map.of(className, bytes));
     }
 
     private static byte @Nullable [] read(ClassLoader loader, String className) throws IOException {

@@ -13,8 +13,10 @@ import java.net.URISyntaxException;
 import java.nio.file.Path;
 import java.security.CodeSource;
 import java.util.List;
+import java.util.Locale;
 import java.util.Map;
 import java.util.TreeMap;
+import java.util.regex.Pattern;
 import javax.tools.FileObject;
 import javax.tools.ForwardingJavaFileManager;
 import javax.tools.JavaCompiler;
@@ -25,6 +27,13 @@ import javax.tools.ToolProvider;
 
 /** Compiles the source of an attack in memory. Only this class needs a JDK. */
 final class AttackCompiler {
+    private static final Pattern MISSING_CLASS =
+            Pattern.compile("symbol: +(class|variable) \\p{Lu}|package \\S+ does not exist");
+    private static final String COMPILED_ALONE =
+            "\nEach attack file is compiled alone, so it cannot use the classes of a"
+                    + " different file. To collude, pass the same file to each replica, and branch on replica.id() or"
+                    + " replica.argument().";
+
     private AttackCompiler() {}
 
     /** Returns the class files by class name. */
@@ -44,10 +53,12 @@ final class AttackCompiler {
             List<String> flags = List.of("-g", "-proc:none", "-nowarn", "-implicit:none", "-classpath", classPath());
             JavaFileObject unit =
                     new MemoryFile(file, JavaFileObject.Kind.SOURCE, source, OutputStream.nullOutputStream());
-            if (!compiler.getTask(errors, files, null, flags, null, List.of(unit))
-                    .call()) {
-                throw new AttackException(
-                        file + " does not compile:\n" + errors.toString().strip());
+            JavaCompiler.CompilationTask task = compiler.getTask(errors, files, null, flags, null, List.of(unit));
+            task.setLocale(Locale.ROOT);
+            if (!task.call()) {
+                String text = errors.toString().strip();
+                throw new AttackException(file + " does not compile:\n" + text
+                        + (MISSING_CLASS.matcher(text).find() ? COMPILED_ALONE : ""));
             }
         }
         Map<String, byte[]> classes = new TreeMap<>();

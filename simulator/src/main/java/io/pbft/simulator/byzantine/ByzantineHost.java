@@ -56,6 +56,19 @@ interface ByzantineHost {
     /** Records that a behaviour forged, withheld or delayed a message, or crashed the replica. */
     default void onAction(BehaviourSpec spec) {}
 
+    /** Records that a user's attack sent a message to its own replica or to an unknown node. */
+    default void onMisaddressed(BehaviourSpec spec) {}
+
+    /** Returns whether the node is a different node that may exist. A real replica leaves unknown nodes to its transport. */
+    default boolean isPeer(NodeId node) {
+        return !node.equals(NodeId.replica(self()));
+    }
+
+    /** Returns how many extra messages the instances of one user's attack may have sent by now. */
+    default long extraMessagesMax() {
+        return Long.MAX_VALUE;
+    }
+
     /** Ends the simulation, or crashes a real replica. */
     void onAttackFailed(AttackException failure);
 

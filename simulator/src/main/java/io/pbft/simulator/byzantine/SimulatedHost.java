@@ -19,6 +19,8 @@ import java.util.Optional;
 
 /** The host for a simulated replica. */
 record SimulatedHost(World world, ReplicaNode node, CollusionState collusionState) implements ByzantineHost {
+    private static final long EXTRA_MESSAGES_BASE = 1_000_000;
+
     @Override
     public int self() {
         return node.index();
@@ -108,6 +110,22 @@ record SimulatedHost(World world, ReplicaNode node, CollusionState collusionStat
     @Override
     public void onAction(BehaviourSpec spec) {
         world.faultCounts().add(new FaultCounts.NodeBehaviour(node.node(), spec));
+    }
+
+    @Override
+    public void onMisaddressed(BehaviourSpec spec) {
+        world.faultCounts().add(new FaultCounts.Misaddressed(node.node(), spec));
+    }
+
+    @Override
+    public boolean isPeer(NodeId other) {
+        return !other.equals(node.node()) && world.network().hasEndpoint(other);
+    }
+
+    /** The limit grows with the workload and the virtual time, so that it does not end a long run of a modest attack. */
+    @Override
+    public long extraMessagesMax() {
+        return EXTRA_MESSAGES_BASE + replicaCount() * (100L * world.options().operationCount() + world.now() / 1_000);
     }
 
     @Override

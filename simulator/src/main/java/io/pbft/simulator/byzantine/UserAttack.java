@@ -14,6 +14,8 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Objects;
 import java.util.SplittableRandom;
+import java.util.concurrent.TimeoutException;
+import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.function.BiPredicate;
 import java.util.random.RandomGenerator;
 import org.jspecify.annotations.Nullable;
@@ -42,7 +44,7 @@ final class UserAttack extends Behaviour {
     private final BehaviourSpec spec;
     private final ByzantineHost host;
     private final List<Copy> copies;
-    private boolean hasFailed;
+    private final AtomicBoolean hasFailed = new AtomicBoolean();
 
     UserAttack(BehaviourSpec spec, ByzantineHost host) {
         this.spec = spec;
@@ -61,11 +63,12 @@ final class UserAttack extends Behaviour {
                     return true;
                 })
                 .sends();
-        if (sends.equals(List.of(new Send(to, shown, 0))) || !context.shouldMisbehave(1, to, MessageHash.of(message))) {
+        List<Send> unchanged = host.isPeer(to) ? List.of(new Send(to, shown, 0)) : List.of();
+        if (sends.equals(unchanged) || !context.shouldMisbehave(1, to, MessageHash.of(message))) {
             context.forward(to, message);
             return;
         }
-        if (sends.stream().noneMatch(send -> send.to.equals(to))) {
+        if (host.isPeer(to) && sends.stream().noneMatch(send -> send.to.equals(to))) {
             context.withhold(to, message);
         }
         boolean isPending = true;
@@ -121,10 +124,13 @@ final class UserAttack extends Behaviour {
 
     /** Calls every copy. A failure goes to the host, because the replica's driver would treat an exception as its own. */
     private Decision decide(String method, BehaviourContext context, BiPredicate<Attack, FaultyReplica> call) {
+        Thread caller = Thread.currentThread();
+        AttackWatchdog watchdog = host.collusionState().attacks.watchdog;
         try {
-            if (!hasFailed) {
-                Decision decision = copies.get(0).decide(context, call);
-                Decision control = copies.size() == 1 ? decision : copies.get(1).decide(context, call);
+            watchdog.enter(() -> onTimeout(caller));
+            if (!hasFailed.get()) {
+                Decision decision = copies.get(0).decide(method, context, call);
+                Decision control = copies.size() == 1 ? decision : copies.get(1).decide(method, context, call);
                 if (decision.equals(control)) {
                     return decision;
                 }
@@ -135,12 +141,36 @@ final class UserAttack extends Behaviour {
                                 + decision + " in one copy of the attack, but " + control + " in a second copy");
             }
         } catch (AttackException e) {
-            hasFailed = true;
-            host.onAttackFailed(new AttackException(
-                    e.getMessage() + " (replica " + host.self() + " at " + host.nowMicros() / 1_000 + " ms)",
-                    e.getCause()));
+            if (!hasFailed.getAndSet(true)) {
+                host.onAttackFailed(withReplica(e.getMessage(), e.getCause()));
+            }
+        } finally {
+            watchdog.exit();
         }
         return new Decision(false, List.of());
+    }
+
+    /** Runs on the watchdog's thread, while {@code caller} is still in the attack. */
+    private void onTimeout(Thread caller) {
+        String problem = "has blocked or computed for " + AttackWatchdog.SECONDS_MAX
+                + " seconds of real time. To wait, use onTick or a delay";
+        TimeoutException cause = new TimeoutException();
+        cause.setStackTrace(caller.getStackTrace());
+        AttackException failure =
+                withReplica(AttackLoader.place(spec.name(), cause) + ": the attack " + problem, cause);
+        hasFailed.set(true);
+        copies.forEach(copy -> copy.loader.stop(problem));
+        caller.interrupt();
+        if (caller instanceof SimulationThread simulation) {
+            simulation.abandon(failure);
+        } else {
+            host.onAttackFailed(failure);
+        }
+    }
+
+    private AttackException withReplica(@Nullable String message, @Nullable Throwable cause) {
+        return new AttackException(
+                message + " (replica " + host.self() + " at " + host.nowMicros() / 1_000 + " ms)", cause);
     }
 
     /** One instance of the attack, and the replica as that instance sees it. */
@@ -153,22 +183,26 @@ final class UserAttack extends Behaviour {
         private long view;
         private boolean isInCall;
 
+        /** The first message of {@code onSend} replaces the original, so it is not an extra message. */
+        private int replacementCount;
+
         Copy(AttackCode code, AttackLoader loader) {
             this.code = code;
             this.loader = loader;
         }
 
-        Decision decide(BehaviourContext context, BiPredicate<Attack, FaultyReplica> call) {
+        Decision decide(String method, BehaviourContext context, BiPredicate<Attack, FaultyReplica> call) {
             if (attack == null) {
-                attack = loader.call(code.constructor(loader)::newInstance);
+                attack = loader.call(code.name, code.constructor(loader)::newInstance);
                 random = new SplittableRandom(context.randomBits(0, 0));
             }
             Attack created = attack;
             view = context.highestSentView();
             sends.clear();
+            replacementCount = method.equals("onSend") ? 1 : 0;
             isInCall = true;
             try {
-                return new Decision(loader.call(() -> call.test(created, this)), List.copyOf(sends));
+                return new Decision(loader.call(code.name, () -> call.test(created, this)), List.copyOf(sends));
             } finally {
                 isInCall = false;
             }
@@ -218,13 +252,18 @@ final class UserAttack extends Behaviour {
         @Override
         public void send(NodeId to, io.pbft.simulator.adversary.Message message, Duration delay) {
             if (!isInCall) {
-                throw new AttackLoader.Stop("sent a message through " + id() + " outside a call for that replica."
+                throw loader.stop("sent a message through " + id() + " outside a call for that replica."
                         + " Send it from that replica's own call, such as onTick");
             } else if (delay.isNegative() || delay.compareTo(Duration.ofHours(1)) > 0) {
                 throw new IllegalArgumentException("the delay must be between zero and an hour, but is " + delay);
             } else if (sends.size() == SENDS_PER_CALL_MAX) {
-                throw new AttackLoader.Stop("sent more than " + SENDS_PER_CALL_MAX + " messages in one call");
-            } else if (!to.equals(id())) {
+                throw loader.stop("sent more than " + SENDS_PER_CALL_MAX + " messages in one call");
+            } else if (!host.isPeer(to)) {
+                host.onMisaddressed(spec);
+            } else if (sends.size() >= replacementCount && ++loader.extraMessages > host.extraMessagesMax()) {
+                throw loader.stop("sent more than " + host.extraMessagesMax() + " extra messages in this run. If"
+                        + " faulty replicas repeat each other's messages, repeat each message only once");
+            } else {
                 sends.add(new Send(
                         to, (PaperMessage) Objects.requireNonNull(message, "message"), delay.toNanos() / 1_000));
             }

@@ -381,9 +381,14 @@ public final class SimulatedCluster {
     }
 
     private AssertionError minimizedFailure(SimResult result) {
-        MinimizedRun small = Minimizer.minimize(result, MINIMIZER_RUNS_MAX, this::run, step -> {});
-        return new AssertionError("seed " + result.options().seed() + ": " + describe(result)
-                + "\nThe smallest run found that fails in the same way: " + describe(small.result()));
+        String failure = "seed " + result.options().seed() + ": " + describe(result);
+        try {
+            MinimizedRun small = Minimizer.minimize(result, MINIMIZER_RUNS_MAX, this::run, step -> {});
+            return new AssertionError(
+                    failure + "\nThe smallest run found that fails in the same way: " + describe(small.result()));
+        } catch (AttackException e) {
+            return new AssertionError(failure + "\nCannot minimize the run. In a smaller run, " + e.getMessage(), e);
+        }
     }
 
     private static String describe(SimResult result) {

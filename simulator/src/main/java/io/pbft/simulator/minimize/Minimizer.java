@@ -97,6 +97,7 @@ public final class Minimizer {
      *
      * @param runsMax the maximum number of runs, at least 1
      * @param runner runs a simulation of the same code that produced {@code failing}
+     * @throws AttackException if a user's attack hangs or exhausts the memory in a smaller run
      */
     public static MinimizedRun minimize(
             SimResult failing, int runsMax, Function<SimOptions, SimResult> runner, Consumer<MinimizedRun> progress) {
@@ -301,6 +302,9 @@ public final class Minimizer {
         try {
             return Optional.of(runner.apply(options));
         } catch (AttackException e) {
+            if (!e.isReproducible()) {
+                throw e;
+            }
             // A user's attack may rely on an option that this candidate lacks.
             return Optional.empty();
         }

@@ -57,6 +57,7 @@ public final class ReplicaNode implements SimNetwork.Endpoint, ProcessHost {
     private static final int REPORT_CHECK_INTERVAL_TICKS = 32;
 
     private final World world;
+    private final boolean hasUserAttack;
     private final LinkMeter linkMeter;
     private final int index;
     private final NodeId node;
@@ -125,6 +126,7 @@ public final class ReplicaNode implements SimNetwork.Endpoint, ProcessHost {
     public ReplicaNode(
             World world, int index, boolean second, Sealer sealer, boolean correct, RunObserver runObserver) {
         this.world = world;
+        this.hasUserAttack = !world.options().userAttacks().isEmpty();
         this.linkMeter = new LinkMeter(world, NodeId.replica(index));
         this.index = index;
         this.node = NodeId.replica(index);
@@ -713,6 +715,11 @@ public final class ReplicaNode implements SimNetwork.Endpoint, ProcessHost {
     }
 
     private void onFailure(Throwable cause) {
+        if (cause instanceof OutOfMemoryError && hasUserAttack) {
+            // The attack shares the heap with all replicas, so the halt is no finding about this replica.
+            world.eventQueue().abort(cause);
+            return;
+        }
         world.trace().recordEvent("halt", name, startCount, 0, String.valueOf(cause));
         if (cause instanceof MissingJarError) {
             // If the replica does have the jar, nothing restarts it, and the liveness check fails.

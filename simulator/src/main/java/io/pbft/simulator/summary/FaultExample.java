@@ -1,5 +1,7 @@
 package io.pbft.simulator.summary;
 
+import io.pbft.simulator.BehaviourSpec;
+import io.pbft.simulator.OptionText;
 import java.io.IOException;
 import java.io.InputStream;
 import java.io.UncheckedIOException;
@@ -31,6 +33,14 @@ record FaultExample(String condition, String options) {
 
     static FaultExample of(String key) {
         return Objects.requireNonNull(ALL.get(key), key);
+    }
+
+    /** Puts the user's attack in the place of FILE.java, without its interval. I keeps the role of primary or backup. */
+    FaultExample forAttack(int replica, BehaviourSpec attack) {
+        String always = new BehaviourSpec(attack.name(), attack.argument(), 0, Long.MAX_VALUE).toString();
+        return new FaultExample(
+                condition,
+                options.replace("I=", Math.min(replica, 1) + "=").replace("FILE.java", OptionText.quote(always)));
     }
 
     boolean needsPrimary() {

@@ -6,11 +6,13 @@ import io.pbft.simulator.BehaviourSpec;
 import io.pbft.simulator.NodeFault;
 import io.pbft.simulator.OptionText;
 import io.pbft.simulator.SimOptions;
+import io.pbft.simulator.byzantine.AttackCode;
 import io.pbft.simulator.node.World;
 import io.pbft.simulator.world.FaultCounts;
 import io.pbft.simulator.world.LinkCut;
 import io.pbft.simulator.world.Partition;
 import io.pbft.simulator.world.RandomDecisionKind;
+import io.pbft.simulator.world.Reactions;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Locale;
@@ -40,8 +42,11 @@ public final class RequestedFaults {
 
     private void addBehaviours(NodeId node, List<BehaviourSpec> specs) {
         for (BehaviourSpec spec : specs) {
-            String key = (node.isReplica() ? "--byzantine " : "--byzantine-client ")
-                    + (spec.isUserAttack() ? "FILE.java" : spec.name());
+            if (spec.isUserAttack()) {
+                addUserAttack(node, spec);
+                continue;
+            }
+            String key = (node.isReplica() ? "--byzantine " : "--byzantine-client ") + spec.name();
             if (spec.name().equals("equivocate") && !spec.recipients().isEmpty()) {
                 key += "=IDS";
             }
@@ -57,6 +62,38 @@ public final class RequestedFaults {
             }
             add(key, node.index() + "=" + spec, new FaultCounts.NodeBehaviour(node, spec), cause);
         }
+    }
+
+    /** Guesses the trigger of an attack from the parts of the API that it uses, and suggests a run that provides it. */
+    private void addUserAttack(NodeId node, BehaviourSpec spec) {
+        String name = spec.name();
+        boolean wasPrimary = world.reactions().wasPrimary(node.index());
+        boolean hadViewChange = world.reactions().all().stream().anyMatch(r -> r.kind() == Reactions.Kind.NEW_PRIMARY);
+        String awaited = "";
+        if (AttackCode.uses(name, "NEW_VIEW") && !(hadViewChange && wasPrimary && node.index() != 0)) {
+            awaited = " new view";
+        } else if (AttackCode.uses(name, "VIEW_CHANGE") && !hadViewChange) {
+            awaited = " view change";
+        } else if (AttackCode.uses(name, "PRE_PREPARE") && !wasPrimary) {
+            awaited = " primary";
+        } else if (AttackCode.uses(name, "PREPARE") && node.index() == 0 && !hadViewChange) {
+            awaited = " backup";
+        } else if (AttackCode.uses(name, "view") && !hadViewChange) {
+            awaited = " view change";
+        } else if (AttackCode.uses(name, "elapsed", "seq", "CHECKPOINT")) {
+            awaited = " later";
+        }
+        String cause = ifEndedBefore(spec.fromMicros());
+        if (world.faultCounts().of(new FaultCounts.Misaddressed(node, spec)).actions() > 0) {
+            awaited = "";
+            cause = "it sent its own messages only to itself or to nodes that do not exist";
+        }
+        FaultExample example =
+                FaultExample.of("--byzantine FILE.java" + awaited).forAttack(node.index(), spec);
+        if (cause.isEmpty() && spec.toMicros() != Long.MAX_VALUE) {
+            cause = "it acts only during its interval, and only " + example.condition();
+        }
+        add("--byzantine " + node.index() + "=" + spec, example, new FaultCounts.NodeBehaviour(node, spec), cause);
     }
 
     private void addNetworkFaults(SimOptions.Net net) {
@@ -93,16 +130,18 @@ public final class RequestedFaults {
         return gst <= micros ? "the network is stable from " + gst / 1_000 + " ms on (--gst)" : ifEndedBefore(micros);
     }
 
-    /** @param cause a property of this run that keeps the fault from acting, or an empty string if none is known */
     private void add(String exampleKey, String value, Object fault, String cause) {
-        FaultExample example = FaultExample.of(exampleKey);
+        add(exampleKey.split(" ")[0] + " " + value, FaultExample.of(exampleKey), fault, cause);
+    }
+
+    /** @param cause a property of this run that keeps the fault from acting, or an empty string if none is known */
+    private void add(String option, FaultExample example, Object fault, String cause) {
         FaultCounts.Count count = world.faultCounts().of(fault);
         boolean isFiltered = options.allowedFaultIds().isPresent()
                 || !options.suppressedFaultIds().isEmpty();
         String reason = cause.isEmpty()
                 ? "it acts only " + example.condition() + (isFiltered ? ", and if --only and --without allow it" : "")
                 : cause;
-        String option = exampleKey.split(" ")[0] + " " + value;
         boolean acted = count.actions() > 0;
         faults.add(new RequestedFault(
                 option, count, acted ? "" : reason, example.options(), acted && isEndedByGst(fault)));

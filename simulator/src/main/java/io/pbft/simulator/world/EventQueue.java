@@ -16,7 +16,7 @@ public final class EventQueue {
     private long nextInsertionOrder;
     private long now;
     private long executedCount;
-    private @Nullable RuntimeException failure;
+    private @Nullable Throwable failure;
 
     /** Returns the virtual microseconds since the start of the run. */
     public long now() {
@@ -57,14 +57,16 @@ public final class EventQueue {
         removeFirst();
         executedCount++;
         event.run();
-        if (failure != null) {
-            throw failure;
+        if (failure instanceof Error error) {
+            throw error;
+        } else if (failure != null) {
+            throw (RuntimeException) failure;
         }
         return true;
     }
 
-    /** Throws {@code cause} after the current event, so that no simulated process can catch it. */
-    public void abort(RuntimeException cause) {
+    /** Throws the unchecked {@code cause} after the current event, so that no simulated process can catch it. */
+    public void abort(Throwable cause) {
         failure = failure == null ? cause : failure;
     }
 

@@ -16,6 +16,9 @@ public final class FaultCounts {
     /** Identifies one behaviour of one Byzantine node. */
     public record NodeBehaviour(NodeId node, BehaviourSpec spec) {}
 
+    /** Identifies the messages that a user's attack sent to no other existing node. They are not actions of the attack. */
+    public record Misaddressed(NodeId node, BehaviourSpec spec) {}
+
     private final EventQueue clock;
     private final List<NodeFault> scheduled;
     private final Map<Object, Count> counts = new HashMap<>();

@@ -106,6 +106,10 @@ public final class SimNetwork {
         return endpoints.size() - 1;
     }
 
+    public boolean hasEndpoint(NodeId node) {
+        return endpointsByNode.containsKey(node);
+    }
+
     /** Returns the number of messages sent, counted once per receiver. */
     public long sentCount() {
         return sentCount;

@@ -14,6 +14,7 @@ import io.pbft.simulator.SimResult;
 import io.pbft.simulator.minimize.MinimizedRun;
 import io.pbft.simulator.minimize.Minimizer;
 import io.pbft.simulator.report.HtmlReport;
+import io.pbft.simulator.summary.RequestedFault;
 import io.pbft.simulator.summary.RunSummary;
 import java.io.IOException;
 import java.io.OutputStream;
@@ -72,6 +73,59 @@ class UserAttackTest {
     void attackThatChangesNothingIsInconclusive() throws IOException {
         Path file = attack("r.send(to, m);", "");
         assertThat(summary(run("", file))).startsWith("inconclusive").contains(file + " never acted");
+    }
+
+    @Test
+    void messagesThatReachNoOtherNodeAreNotActions() throws IOException {
+        Path file = attack(
+                "r.send(to, m); r.send(NodeId.replica(Integer.parseInt(r.argument())), m); r.send(NodeId.client(9),"
+                        + " m);",
+                "public void onTick(FaultyReplica r) { r.send(NodeId.replica(4), r.create(Type.COMMIT, 0, 1)); }");
+        assertThat(summary(run("--ops 6", file + ":0")))
+                .startsWith("inconclusive")
+                .contains("nodes that do not exist");
+        assertThat(summary(run("--ops 6", file + ":1"))).startsWith("ok");
+    }
+
+    @ParameterizedTest
+    @CsvSource(
+            delimiter = '|',
+            value = {
+                "2 | m.type() == Type.VIEW_CHANGE | a view change",
+                "0 | m.type() == Type.NEW_VIEW | makes it the primary",
+                "1 | r.view() > 0 | a view change",
+                "1 | m.type() == Type.PRE_PREPARE | role of the primary",
+                "0 | m.type() == Type.PREPARE | role of a backup",
+                "1 | r.elapsed().toSeconds() > 1 | a later time",
+            })
+    void hintNamesARunInWhichTheAttackActs(int replica, String trigger, String hint) throws IOException {
+        Path file = attack("if (!(" + trigger + ")) r.send(to, m);", "");
+        RequestedFault idle = run("--byzantine " + OptionText.quote(replica + "=" + file))
+                .runEvents()
+                .faults()
+                .get(0);
+        assertThat(idle.reason()).contains(hint);
+        assertThat(summary(run(idle.example()))).startsWith("ok").contains(file + " acted");
+    }
+
+    @Test
+    void attackersThatRepeatEachOtherEndTheRun() throws IOException {
+        Path file = attack(
+                "r.send(to, m);",
+                "public boolean onReceive(NodeId from, Message m, FaultyReplica r) {"
+                        + " r.broadcast(m); r.broadcast(m); return true; }");
+        SimOptions options =
+                SimOptions.parse(List.of("--replicas", "7", "--byzantine", "1=" + file, "--byzantine", "2=" + file));
+        assertThatThrownBy(() -> Runner.BUILT_IN.run(options, false))
+                .hasMessageStartingWith(file + ":9: the attack sent more than")
+                .hasMessageContaining("extra messages");
+    }
+
+    @Test
+    void clientCannotRunAnAttack() {
+        assertThatThrownBy(() -> run("--byzantine-client 0=Mine.java"))
+                .isInstanceOf(OptionError.class)
+                .hasMessageContainingAll("only a replica", "conflicting-requests", "bad-state-chunk");
     }
 
     @Test
@@ -185,6 +239,12 @@ class UserAttackTest {
                 "if (System.nanoTime() > 0) r.send(to, m); | | 7 | reads the real time",
                 "try { Thread.sleep(1); } catch (Exception e) {} | | 7 | send(to, message, delay)",
                 "try { java.util.concurrent.TimeUnit.DAYS.sleep(0); } catch (Exception e) {} | | 7 | sleeps",
+                "System.exit(0); | | 7 | exits the JVM",
+                "java.util.stream.IntStream.of(0).forEach(Runtime.getRuntime()::halt); | | 7 | exits the JVM",
+                "try { while (true) m.seq(); } catch (Throwable t) {} | | 7 | did not return",
+                "new Thread(() -> {}).start(); | | 7 | starts a thread",
+                "long[] a = new long[Integer.MAX_VALUE]; | | 7 | OutOfMemoryError",
+                "| static { System.exit(0); } | 9 | exits the JVM",
                 "| int[] a = new int[-1]; | 9 | NegativeArraySize",
                 "| static int i = 1 / \"\".length(); | 9 | / by zero",
             })
@@ -211,6 +271,7 @@ class UserAttackTest {
     void mistakeInTheFileIsAnInvalidOption() throws IOException {
         Path file = attack("r.sned(to, m);", "");
         assertInvalid(file, file + ":7: error: cannot find symbol");
+        assertInvalid(attack("if (Leader.go) r.send(to, m);", ""), "compiled alone");
         assertInvalid(attack("", "Mine(int x) {}"), "needs a constructor without parameters");
         assertInvalid(Files.writeString(file, "class Mine {}"), "must contain one class that implements");
         assertInvalid(dir.resolve("Missing.java"), "there is no file");

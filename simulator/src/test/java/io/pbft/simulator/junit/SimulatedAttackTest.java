@@ -29,6 +29,29 @@ class SimulatedAttackTest {
         }
     }
 
+    static final class Leader implements Attack {
+        static boolean hasStarted;
+
+        @Override
+        public void onTick(FaultyReplica replica) {
+            hasStarted = true;
+            replica.broadcast(replica.create(Message.Type.COMMIT, 0, 1));
+        }
+    }
+
+    static final class Follower implements Attack {
+        @Override
+        public boolean onReceive(NodeId from, Message message, FaultyReplica replica) {
+            return !Leader.hasStarted;
+        }
+    }
+
+    @Test
+    void attackClassesOfOnePackageShareStaticFields() {
+        cluster.replicas(7).byzantine(1, Leader.class).byzantine(2, Follower.class);
+        assertThat(cluster.check(1, 1).seeds()).isEqualTo(1);
+    }
+
     static final class Idle implements Attack {}
 
     static final class Broken implements Attack {
