@@ -207,7 +207,7 @@ final class FaultSchedule {
                 () -> {
                     targetReplica(fault).diskHealth().setFailing(false);
                     if (targetReplica(fault).wasStoppedByDisk()) {
-                        targetReplica(fault).start(targetReplica(fault).wasDiskLost());
+                        targetReplica(fault).start(targetReplica(fault).mustRejoin());
                         processes.notifyPeers(targetReplica(fault), true);
                     }
                 };

@@ -85,7 +85,7 @@ final class ReplicaProcesses implements ReplicaHosts {
         if (node.isHandingOver()) {
             stopAndNotifyPeers(node, node::stop);
         }
-        node.start(node.wasDiskLost());
+        node.start(node.mustRejoin());
         reportAbsentPeers(node);
         notifyPeers(node, true);
     }

@@ -11,8 +11,8 @@ import java.util.Map;
 
 /**
  * Checks that a replica that lost its disk votes again only after its log window has passed all its earlier votes, in
- * any era (spec/rules.md, lost disk). Such a replica counts as faulty, so no other checker sees its
- * messages. Not thread-safe.
+ * any era (spec/rules.md, lost disk). It also checks that no message halts the replica before the loss or after the
+ * rejoin (rule: no false halt). Such a replica counts as faulty, so no other checker observes it. Not thread-safe.
  */
 final class LostDiskCheck {
     private final ViolationCollector findings;
@@ -29,6 +29,13 @@ final class LostDiskCheck {
 
     void onDiskLost(int replica) {
         highestVoteSeqAtLoss.put(replica, highestVoteSeq.getOrDefault(replica, 0L));
+    }
+
+    /** A replica does not look for lost votes while it rejoins, so its journal was intact or its rejoin had finished. */
+    void onLostVotesDetected(int replica, Throwable cause) {
+        String journal =
+                highestVoteSeqAtLoss.containsKey(replica) ? "after a finished rejoin" : "with an intact journal";
+        findings.report(Check.ROBUSTNESS, "r" + replica + " halted " + journal + ": " + cause.getMessage());
     }
 
     /** Checks a message from a replica whose only fault is disk loss. {@code stable} is its stable checkpoint. */

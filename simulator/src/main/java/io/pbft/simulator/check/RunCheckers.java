@@ -504,16 +504,26 @@ public final class RunCheckers implements RunObserver {
         lostDiskCheck.onDiskLost(replica);
     }
 
-    /** Skips replicas with corrupt disks, because they can forget votes without having lost the disk. */
+    @Override
+    public void onLostVotesDetected(int replica, Throwable cause) {
+        if (!hasCorruptDisk(replica)) {
+            lostDiskCheck.onLostVotesDetected(replica, cause);
+        }
+    }
+
     @Override
     public void onSentByDiskFaultReplica(int replica, long stable, Message message) {
-        boolean isDamaged = options.faults().stream()
+        if (!hasCorruptDisk(replica)) {
+            lostDiskCheck.onSent(replica, stable, message);
+        }
+    }
+
+    /** Such a replica can forget votes without having lost its disk. */
+    private boolean hasCorruptDisk(int replica) {
+        return options.faults().stream()
                 .anyMatch(fault -> fault.targetId() == replica
                         && (fault.kind() == NodeFault.Kind.CORRUPT_DISK
                                 || fault.kind() == NodeFault.Kind.MISDIRECT_DISK));
-        if (!isDamaged) {
-            lostDiskCheck.onSent(replica, stable, message);
-        }
     }
 
     @Override

@@ -11,6 +11,7 @@ import io.pbft.replica.core.Effect;
 import io.pbft.replica.core.Recovered;
 import io.pbft.replica.recovery.ExecutedBatches;
 import java.util.List;
+import java.util.Map;
 import java.util.SortedMap;
 
 /** The replica that a simulated process belongs to. It outlives its processes. */
@@ -42,6 +43,11 @@ interface ProcessHost {
     /** Restores the approvals of the stored transition proofs from the system entries of a checkpoint. */
     void correctProofs(List<StateView.Entry> systemEntries);
 
+    /** Records durably that the replica has finished a rejoin in this era, so that its next start is an ordinary one. */
+    void markRejoined(long era);
+
+    boolean hasRejoined(long era);
+
     /** Decides on an offered repair, and adds the pending one, as a server does at startup. */
     Recovered withRepair(Recovered recovered, Verifier verifier);
 
@@ -50,6 +56,9 @@ interface ProcessHost {
 
     /** Returns the virtual time that this replica needs to execute a batch. */
     long executionMillis(Effect.Execute batch);
+
+    /** Returns the steps that clients spend in that time, which the simulator's services do not count themselves. */
+    Map<Integer, Long> stepsByClient(Effect.Execute batch);
 
     void pause();
 

@@ -40,6 +40,7 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.SortedMap;
 import java.util.TreeMap;
+import java.util.function.Function;
 import java.util.function.ToLongFunction;
 import org.jspecify.annotations.Nullable;
 
@@ -78,6 +79,7 @@ public final class ReplicaNode implements SimNetwork.Endpoint, ProcessHost {
     private InboundFilter inboundFilter = (from, message) -> true;
     private Runnable onTick = () -> {};
     private ToLongFunction<Effect.Execute> executionMillis = batch -> 0;
+    private Function<Effect.Execute, Map<Integer, Long>> stepsByClient = batch -> Map.of();
     private @Nullable SimProcess process;
     private Optional<RepairFile> offeredRepair = Optional.empty();
     private Optional<RepairFile> acceptedRepair = Optional.empty();
@@ -90,15 +92,21 @@ public final class ReplicaNode implements SimNetwork.Endpoint, ProcessHost {
 
     private boolean tickWhilePaused;
     private boolean wasDiskLost;
+
+    /** Corresponds to a server's rejoin marker. */
+    private boolean mustRejoin;
+
+    /** The era in which the replica last finished a rejoin, or -1. */
+    private long rejoinedEra = -1;
+
     private boolean wasStoppedByDisk;
     private boolean waitingForJar;
     private Runnable onStoppedByDisk = () -> {};
     private Runnable onEraEnded = () -> {};
 
-    /** Whether the replica is about to start in the next era, and whether it will still be rejoining then. */
+    /** Whether the replica is about to start in the next era. */
     private boolean enteringNextEra;
 
-    private boolean rejoinInNextEra;
     /** Whether a recovery agent keeps the replica from starting. */
     private boolean startBlocked;
 
@@ -244,6 +252,22 @@ public final class ReplicaNode implements SimNetwork.Endpoint, ProcessHost {
         return wasDiskLost;
     }
 
+    /** Returns whether the replica has lost its journal, and has not finished a rejoin since. */
+    public boolean mustRejoin() {
+        return mustRejoin;
+    }
+
+    @Override
+    public void markRejoined(long era) {
+        mustRejoin = false;
+        rejoinedEra = era;
+    }
+
+    @Override
+    public boolean hasRejoined(long era) {
+        return rejoinedEra == era;
+    }
+
     public SimJournal.Disk journalDisk() {
         return journalDisk;
     }
@@ -286,9 +310,6 @@ public final class ReplicaNode implements SimNetwork.Endpoint, ProcessHost {
         if (correct) {
             runObserver.onEraTransition(index, startupFiles.config(), proof);
         }
-        rejoinInNextEra &= report().filter(report -> report.status() == ReplicaReport.Status.REJOINING
-                        || report.status() == ReplicaReport.Status.JOINING)
-                .isPresent();
         startupFiles.enterEra(proof);
         // Defer the shutdown until the current step has finished.
         world.eventQueue().scheduleAfter(0, () -> {
@@ -311,7 +332,7 @@ public final class ReplicaNode implements SimNetwork.Endpoint, ProcessHost {
     public boolean startNextEra() {
         boolean continues = enteringNextEra;
         if (continues) {
-            start(rejoinInNextEra);
+            start(mustRejoin);
         }
         return continues;
     }
@@ -369,7 +390,7 @@ public final class ReplicaNode implements SimNetwork.Endpoint, ProcessHost {
             world.recordProcessStart(NodeId.replica(index));
         }
         enteringNextEra = false;
-        rejoinInNextEra = rejoin;
+        mustRejoin = rejoin;
         world.trace().recordEvent("start", name, startCount, rejoin ? 1 : 0, "");
         SimOptions.Disk latency = world.options().disk();
         wasStoppedByDisk = false;
@@ -525,6 +546,8 @@ public final class ReplicaNode implements SimNetwork.Endpoint, ProcessHost {
             startupFiles.restoreInitialConfig();
         }
         wasDiskLost = true;
+        mustRejoin = true;
+        rejoinedEra = -1;
     }
 
     /** Erases the journal, including the proof of the stable checkpoint, but not the state or the ledger. */
@@ -534,6 +557,7 @@ public final class ReplicaNode implements SimNetwork.Endpoint, ProcessHost {
         runObserver.onDiskLost(index);
         journalDisk.wipe();
         wasDiskLost = true;
+        mustRejoin = true;
     }
 
     public void setExecutionMillis(ToLongFunction<Effect.Execute> millis) {
@@ -543,6 +567,15 @@ public final class ReplicaNode implements SimNetwork.Endpoint, ProcessHost {
     @Override
     public long executionMillis(Effect.Execute batch) {
         return executionMillis.applyAsLong(batch);
+    }
+
+    public void setStepsByClient(Function<Effect.Execute, Map<Integer, Long>> steps) {
+        stepsByClient = steps;
+    }
+
+    @Override
+    public Map<Integer, Long> stepsByClient(Effect.Execute batch) {
+        return stepsByClient.apply(batch);
     }
 
     @Override

@@ -66,6 +66,9 @@ public interface RunObserver {
     /** The replica lost its journal, and possibly the rest of its disk. */
     void onDiskLost(int replica);
 
+    /** A replica that counts as faulty but is not Byzantine halts, because its journal seems to lack votes. */
+    void onLostVotesDetected(int replica, Throwable cause);
+
     /** A replica that counts as faulty but is not Byzantine sent a message. {@code stable} is its stable checkpoint. */
     void onSentByDiskFaultReplica(int replica, long stable, Message message);
 

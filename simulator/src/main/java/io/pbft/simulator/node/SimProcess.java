@@ -69,6 +69,7 @@ final class SimProcess {
     private final MessageCounters counters = new MessageCounters();
     private final Map<Integer, Equivocation> evidence = new TreeMap<>();
     private boolean ended;
+    private boolean isRejoining;
 
     /** The duration of the running batch, or 0 once it has elapsed. */
     private long busyMillis;
@@ -86,6 +87,7 @@ final class SimProcess {
         this.resources = resources;
         this.verifier = world.verifier(config);
         this.era = config.era();
+        this.isRejoining = rejoin;
         // The journal may contain requests from clients that are no longer authorized.
         Verifier journalVerifier = world.hasReplicatedRegistry() ? verifier.forLocalJournal() : verifier;
         Recovered recovered = host.withRepair(
@@ -94,7 +96,7 @@ final class SimProcess {
                 journalVerifier);
         host.correctProofs(recovered.system());
         this.executionRecorder = host.executedBatches().recorder(recovered);
-        this.lostVoteDetector = new LostVoteDetector(host.index(), recovered);
+        this.lostVoteDetector = new LostVoteDetector(host.index(), recovered, host.hasRejoined(era.number()));
         boolean isMember = config.era().members().has(host.index());
         if (isMember && era.number() > 0) {
             world.reactions().onEraStarted(NodeId.replica(host.index()), era);
@@ -192,6 +194,9 @@ final class SimProcess {
             try {
                 lostVoteDetector.check(received.message().message());
             } catch (StorageFailure lost) {
+                if (!host.isCorrect()) {
+                    observer.onLostVotesDetected(host.index(), lost);
+                }
                 driver.halt(lost);
                 return;
             }
@@ -298,6 +303,10 @@ final class SimProcess {
         @Override
         public long onCallsEnded(Effect.Execute batch) {
             busyMillis = host.executionMillis(batch);
+            Map<Integer, Long> steps = host.stepsByClient(batch);
+            if (!steps.isEmpty()) {
+                driver.handle(new Input.WorkMeasured(steps));
+            }
             return busyMillis;
         }
 
@@ -315,6 +324,13 @@ final class SimProcess {
                     .recordEvent("note", host.name(), note.view(), note.seq(), note.event() + ": " + note.detail());
             if (host.isCorrect()) {
                 observer.onCoreEvent(host.index(), note);
+            }
+            if (isRejoining
+                    && note.event() == CoreEvent.STATUS_CHANGED
+                    && report().status() != ReplicaReport.Status.REJOINING) {
+                // Like a server, wait until the checkpoint from which the replica votes is durable.
+                isRejoining = false;
+                resources.journal().append(List::of, () -> host.markRejoined(era.number()));
             }
             // A replica that fetches the stable checkpoint may hold a wrong state at that sequence number.
             if ((note.event() == CoreEvent.STATE_TRANSFER_STARTED && note.seq() != report().stableCheckpoint())

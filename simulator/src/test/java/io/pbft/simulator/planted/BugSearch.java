@@ -9,6 +9,7 @@ import io.pbft.simulator.LedgerBudgetScenario;
 import io.pbft.simulator.NodeFault;
 import io.pbft.simulator.OutcomeScenario;
 import io.pbft.simulator.PauseScenario;
+import io.pbft.simulator.RejoinScenario;
 import io.pbft.simulator.RepairScenario;
 import io.pbft.simulator.SimOptions;
 import io.pbft.simulator.SimResult;
@@ -48,6 +49,7 @@ public final class BugSearch implements LongFunction<String> {
     private final boolean jarChange;
     private final boolean pause;
     private final boolean hold;
+    private final boolean rejoin;
     private final AttackPlan attack;
     private final int attackSeconds;
     private final Pattern aim;
@@ -62,7 +64,8 @@ public final class BugSearch implements LongFunction<String> {
      *     {@code work} selects {@link BatchBudgetScenario},
      *     {@code repair} selects {@link RepairScenario}, {@code outcomes} selects {@link OutcomeScenario},
      *     {@code exclusion} selects {@link ConfirmationDelay}, {@code jar-change} selects {@link JarChangeScenario},
-     *     {@code pause} selects {@link PauseScenario}, {@code hold} selects {@link HeldTimerScenario}, and
+     *     {@code pause} selects {@link PauseScenario}, {@code hold} selects {@link HeldTimerScenario},
+     *     {@code rejoin} selects {@link RejoinScenario}, and
      *     {@code attack} runs the {@link AttackPlan} after it, for the seconds after that or ten minutes
      * @param aim a regular expression; runs whose command line does not match it are skipped
      */
@@ -81,6 +84,7 @@ public final class BugSearch implements LongFunction<String> {
         jarChange = words.remove("jar-change");
         pause = words.remove("pause");
         hold = words.remove("hold");
+        rejoin = words.remove("rejoin");
         if ((rollout || timers) && !words.contains("--organizations")) {
             // A campaign does not vary the level of a user's service either.
             words.addAll(List.of("--feature-level", Integer.toString(FeatureLevel.NEWEST)));
@@ -121,6 +125,9 @@ public final class BugSearch implements LongFunction<String> {
         }
         if (hold) {
             return HeldTimerScenario.firstViolation(seed);
+        }
+        if (rejoin) {
+            return RejoinScenario.firstViolation(seed);
         }
         if (pause) {
             return PauseScenario.firstViolation(seed);

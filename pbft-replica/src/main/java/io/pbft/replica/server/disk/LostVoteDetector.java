@@ -28,7 +28,8 @@ import java.util.TreeMap;
  * votes. The replica must stop voting if a verified certificate contains its own PRE-PREPARE, PREPARE, COMMIT or
  * CHECKPOINT that neither the journal nor this process knows, above the point to which the journal may have been
  * truncated. The same applies to a NEW-VIEW that it signed, or that contains its VIEW-CHANGE, if it knows neither that
- * message nor a later one.
+ * message nor a later one. That check is skipped in an era in which the replica has rejoined, because a rejoin waits only
+ * for sequence numbers, and such a message from the lost journal stays valid (rule: no false halt).
  *
  * <p>Votes cannot be forged, so a peer cannot use this check to halt a replica. A replica with an intact journal knows
  * all its votes before it sends them, except those of an earlier process that a {@link Reservation} covers. The check
@@ -42,6 +43,7 @@ public final class LostVoteDetector {
 
     private final int self;
     private final boolean rejoining;
+    private final boolean hasRejoinedInEra;
 
     /** The range in which an earlier process may have voted without journaling the vote before a crash. */
     private final Reservation reservation;
@@ -62,9 +64,10 @@ public final class LostVoteDetector {
     private long highestRequestedView;
 
     /** Starts from the votes in the journal. The check is disabled if the replica is rejoining. */
-    public LostVoteDetector(int self, Recovered recovered) {
+    public LostVoteDetector(int self, Recovered recovered, boolean hasRejoinedInEra) {
         this.self = self;
         this.rejoining = recovered.rejoining();
+        this.hasRejoinedInEra = hasRejoinedInEra;
         this.reservation = recovered.reserved();
         this.discardedUpToSeq = recovered.stable().seq();
         this.recoveredView = recovered
@@ -145,12 +148,12 @@ public final class LostVoteDetector {
     }
 
     private void check(NewView newView) {
-        if (newView.replica() == self && newView.view() > highestEnteredView) {
+        if (!hasRejoinedInEra && newView.replica() == self && newView.view() > highestEnteredView) {
             throw lostVoteFailure("a NEW-VIEW of its own for view " + Era.text(newView.view()));
         }
         for (Signed<ViewChange> part : newView.viewChanges()) {
             ViewChange viewChange = part.statement();
-            if (viewChange.replica() == self && viewChange.view() > highestRequestedView) {
+            if (!hasRejoinedInEra && viewChange.replica() == self && viewChange.view() > highestRequestedView) {
                 throw lostVoteFailure("a VIEW-CHANGE of its own for view " + Era.text(viewChange.view()));
             }
             check(viewChange);

@@ -20,6 +20,7 @@ import io.pbft.replica.server.ReplicaServer;
 import io.pbft.replica.server.admin.ServiceMetrics;
 import io.pbft.replica.server.disk.LostVoteDetector;
 import io.pbft.replica.server.disk.Storage;
+import io.pbft.replica.server.files.DirectoryMarkers;
 import io.pbft.replica.server.net.Admission;
 import io.pbft.replica.server.net.TransportOutbox;
 import io.pbft.transport.Transport;
@@ -64,7 +65,9 @@ final class EraCore {
         this.outbox = outbox;
         this.replyThreads = replyThreads;
         this.monitoring = monitoring;
-        LostVoteDetector ownVotes = new LostVoteDetector(context.id, start.recovered());
+        boolean hasRejoined = DirectoryMarkers.hasRejoined(
+                context.directory, start.config().era().number());
+        LostVoteDetector ownVotes = new LostVoteDetector(context.id, start.recovered(), hasRejoined);
         this.driver = createDriver(
                 start, createCoreAndOutbox(start.config(), start.sealer(), start.recovered(), ownVotes), listener);
         this.loop = createCoreLoop(ownVotes, network.admission());

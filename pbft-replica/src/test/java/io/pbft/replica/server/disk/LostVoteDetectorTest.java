@@ -30,7 +30,7 @@ import org.junit.jupiter.api.Test;
 class LostVoteDetectorTest {
     private static final int SELF = 3;
 
-    private final LostVoteDetector votes = new LostVoteDetector(SELF, Recovered.nothing());
+    private final LostVoteDetector votes = new LostVoteDetector(SELF, Recovered.nothing(), false);
 
     private static Decision decision(long view, long seq, int... replicas) {
         return new Decision(
@@ -157,16 +157,28 @@ class LostVoteDetectorTest {
     void messagesSupersededByALaterViewAreExempt() {
         @SuppressWarnings("unchecked")
         Signed<NewView> taken = (Signed<NewView>) newView(8, 0, 0, 1, 2);
-        LostVoteDetector later = new LostVoteDetector(SELF, recovered(Optional.of(taken), Reservation.NONE));
+        LostVoteDetector later = new LostVoteDetector(SELF, recovered(Optional.of(taken), Reservation.NONE), false);
         assertThatCode(() -> later.check(newView(7, SELF, 0, 1, SELF))).doesNotThrowAnyException();
         assertThatCode(() -> later.check(prepared(7, SELF))).doesNotThrowAnyException();
         assertThatThrownBy(() -> later.check(prepared(11, SELF))).hasMessageContaining("view 11");
     }
 
+    @Test
+    void rejoinExemptsOnlyOwnViewChangesAndNewViews() {
+        LostVoteDetector rejoined = new LostVoteDetector(SELF, Recovered.nothing(), true);
+        assertThatCode(() -> rejoined.check(newView(4, 0, 0, 1, SELF))).doesNotThrowAnyException();
+        assertThatCode(() -> rejoined.check(newView(7, SELF, 0, 1, 2))).doesNotThrowAnyException();
+        assertThatThrownBy(() -> rejoined.check(prepared(3, SELF))).hasMessageContaining("PRE_PREPARE");
+        assertThatThrownBy(() -> rejoined.check(decision(3, 7, SELF))).hasMessageContaining("COMMIT");
+        Message withPrepare =
+                DriverFixture.signed(new NewView(9, List.of(DriverFixture.signed(viewChange(3, 7))), List.of(), 1));
+        assertThatThrownBy(() -> rejoined.check(withPrepare)).hasMessageContaining("a PREPARE of its own");
+    }
+
     /** A reserved vote that a crash lost must not cause a halt, even after a reservation in a later view. */
     @Test
     void reservedVotesAreExempt() {
-        LostVoteDetector later = new LostVoteDetector(SELF, recovered(Optional.empty(), new Reservation(3, 7)));
+        LostVoteDetector later = new LostVoteDetector(SELF, recovered(Optional.empty(), new Reservation(3, 7)), false);
         assertThatCode(() -> later.check(prepared(3, SELF))).doesNotThrowAnyException();
         assertThatCode(() -> later.check(prepared(2, SELF))).doesNotThrowAnyException();
         assertThatThrownBy(() -> later.check(prepared(7, SELF))).hasMessageContaining("view 7");
