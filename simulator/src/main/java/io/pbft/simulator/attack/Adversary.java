@@ -4,6 +4,7 @@ import io.pbft.crypto.Digest;
 import io.pbft.protocol.MessageType;
 import io.pbft.protocol.NodeId;
 import io.pbft.protocol.ProtocolParameters;
+import io.pbft.protocol.message.Checkpoint;
 import io.pbft.protocol.message.CheckpointCertificate;
 import io.pbft.protocol.message.Commit;
 import io.pbft.protocol.message.Message;
@@ -11,10 +12,12 @@ import io.pbft.protocol.message.ProposedBatch;
 import io.pbft.protocol.message.Signed;
 import io.pbft.protocol.message.Status;
 import io.pbft.protocol.message.ViewChange;
+import io.pbft.protocol.message.Vote;
 import io.pbft.protocol.message.client.Request;
 import io.pbft.replica.Outbox;
 import io.pbft.replica.core.Config;
 import io.pbft.replica.core.ReplicaReport;
+import io.pbft.replica.core.replicated.Registry;
 import io.pbft.simulator.attack.AttackPlan.Parameter;
 import io.pbft.simulator.node.FixedRateClient;
 import io.pbft.simulator.node.ReplicaNode;
@@ -61,6 +64,12 @@ final class Adversary implements Outbox {
     private boolean releasing;
     private boolean leads;
 
+    /** The batch with the jar change that began the last stall. */
+    private long stalledSeq;
+
+    private long stallEndMicros;
+    private long stallCount;
+
     private Adversary(World world, ReplicaNode node, AttackPlan plan, int victim) {
         this.world = world;
         this.node = node;
@@ -73,8 +82,15 @@ final class Adversary implements Outbox {
         node.makeByzantine(adversary, adversary::shouldDeliver, adversary::updateRole);
         // Without the preference, the replica never hands over.
         Config config = node.config();
-        node.setNextStartConfig(
-                new Config(config.self(), config.quorum(), config.clients(), ProtocolParameters.DEFAULT));
+        node.setNextStartConfig(new Config(
+                config.self(),
+                config.quorum(),
+                config.clients(),
+                ProtocolParameters.DEFAULT,
+                config.terms(),
+                config.founders(),
+                config.era(),
+                config.links()));
     }
 
     private long holdMicros() {
@@ -93,6 +109,7 @@ final class Adversary implements Outbox {
         }
         if (releasing
                 || !leads
+                || (plan.get(Parameter.STALL) > 0 && plan.get(Parameter.HOLD) == 0)
                 || !(message instanceof Signed<?> signed && signed.statement() instanceof Request request)
                 || request.client() != victim
                 || !attackedRequests.computeIfAbsent(request.digest(), unused -> shouldAttackNextRequest())) {
@@ -130,8 +147,34 @@ final class Adversary implements Outbox {
         if (message instanceof Status status && !leads && !status.changingView()) {
             sendFalseStatus(to, status);
         } else if (!shouldWithhold(to, message.type())) {
-            world.network().send(node.endpoint(), to, message, delayMicros(to, message));
+            long micros = Math.max(delayMicros(to, message), stallMicros(to, message));
+            world.network().send(node.endpoint(), to, message, micros);
         }
+    }
+
+    /** Leaves two backups waiting for the checkpoint before a jar change, which the third backup does not receive. */
+    private long stallMicros(NodeId to, Message message) {
+        if (world.now() >= stallEndMicros
+                && message instanceof ProposedBatch proposed
+                && proposed.prePrepare().statement().seq() > stalledSeq
+                && Registry.jarChanges(proposed.batch()).findAny().isPresent()) {
+            stalledSeq = proposed.prePrepare().statement().seq();
+            stallEndMicros = world.now() + 1_000L * plan.get(Parameter.STALL);
+            stallCount++;
+        }
+        boolean isStalling = leads && to.isReplica() && world.now() < stallEndMicros;
+        return isStalling && !passesStall(backupPosition(to, 0), message) ? stallEndMicros - world.now() : 0;
+    }
+
+    private boolean passesStall(int backup, Message message) {
+        Message header = message instanceof ProposedBatch proposed ? proposed.prePrepare() : message;
+        if (header instanceof Signed<?> signed && signed.statement() instanceof Checkpoint checkpoint) {
+            boolean isFavored = plan.get(Parameter.ALTERNATE) == 1 && backup == 1 + stallCount % 2;
+            return checkpoint.seq() < stalledSeq - 1 || isFavored;
+        }
+        return header instanceof Signed<?> signed
+                && signed.statement() instanceof Vote vote
+                && (vote.seq() < stalledSeq || (vote.seq() == stalledSeq && backup != 0));
     }
 
     private boolean shouldWithhold(NodeId to, MessageType type) {

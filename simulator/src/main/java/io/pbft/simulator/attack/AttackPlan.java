@@ -61,8 +61,22 @@ public final class AttackPlan {
         REJECTED(1, 0, 0, 1),
         /** The milliseconds that a correct replica needs for a batch with an operation of the first colluding client. */
         COST(60_000, 0),
-        /** The percentage by which replica 0 needs longer for such a batch. */
-        SLOWER(1_000, 0);
+        /** If 1, that time is spent in counted code, so that the replicas pace the client. */
+        COUNTED(1, 0),
+        /** The percentage by which replica 0 needs longer for such a batch, and for writing a checkpoint. */
+        SLOWER(1_000, 0),
+        /** The milliseconds that a correct replica needs to write a checkpoint. */
+        DISK(60_000, 0),
+        /** If not 0, an administrator repeats a jar change at this interval in milliseconds. Each needs a checkpoint. */
+        JAR_CHANGES(3_600_000, 0),
+        /** The primary commits a jar change without one backup, and then sends nothing for this many milliseconds. */
+        STALL(60_000, 0),
+        /** If 1, the other two backups take turns to receive the primary's CHECKPOINT during such a stall. */
+        ALTERNATE(1, 0),
+        /** The milliseconds by which one replica starts after its peers. */
+        LATE(600_000, 0),
+        /** The ID of that replica. */
+        LATE_REPLICA(3, 0);
 
         private final int max;
 
@@ -86,6 +100,26 @@ public final class AttackPlan {
             return name().toLowerCase(Locale.ROOT).replace('_', '-');
         }
     }
+
+    /** Plans that make the backups extend a timer or excuse a delay. The table in spec/timing.md assigns them to its rows. */
+    static final List<String> EXCUSES = List.of(
+            "jar-changes=100,stall=300",
+            "jar-changes=100,stall=300,alternate=1",
+            "disk=20,jar-changes=20,stall=60",
+            "late=2900",
+            "starve=1",
+            "interval=20,disk=300,late=12000,late-replica=3",
+            "replica=1,preferred=1,new-view=1900,status=2",
+            "interval=20,clients=1,burst-interval=250,operations=5,bytes=200000,disk=8000",
+            "interval=10,disk=3000",
+            "clients=1,burst-interval=1200,cost=300",
+            "clients=1,burst-interval=400,route=1,cost=100,counted=1",
+            "delayed=2,mute=1",
+            "clients=16,burst-interval=60,bytes=6000",
+            "clients=4,bytes=70000,route=1",
+            "clients=1,burst=64,route=3",
+            "interval=10,opening=1800",
+            "replica=1,status=3,clients=1,burst-interval=400,cost=30,slower=1000");
 
     private final Map<Parameter, Integer> values = new EnumMap<>(Parameter.class);
 
@@ -114,13 +148,22 @@ public final class AttackPlan {
         return plan.limitLoad();
     }
 
-    /** Returns a random plan with an expensive client. No other plan has one, because it raises the bound to many seconds. */
+    /** Returns a random plan with an expensive client. That is rare, because it raises the bound to many seconds. */
     static AttackPlan generateCostly(long seed) {
         AttackPlan plan = generate(seed);
         plan.values.merge(Parameter.CLIENTS, 1, Math::max);
         plan.values.put(Parameter.COST, List.of(30, 300, 2_000).get(Math.floorMod(seed, 3)));
         plan.values.put(Parameter.SLOWER, List.of(0, 50, 190).get(Math.floorMod(seed / 3, 3)));
         return plan.limitLoad();
+    }
+
+    /** Returns one of the {@link #EXCUSES} with a random hold and stall. Consecutive seeds use all of them in turn. */
+    static AttackPlan generateExcused(long seed) {
+        AttackPlan plan = parse(EXCUSES.get(Math.floorMod(seed, EXCUSES.size())));
+        int stall = plan.get(Parameter.STALL) * (50 + Math.floorMod(SplitMix64.mix(seed), 201)) / 100;
+        plan.values.put(Parameter.STALL, stall);
+        plan.values.put(Parameter.HOLD, stall > 0 ? 0 : generate(seed).get(Parameter.HOLD));
+        return plan;
     }
 
     /** Keeps a trial cheap, with at most 333 requests and 2 MB per second. */
@@ -141,7 +184,8 @@ public final class AttackPlan {
         double turnMillis =
                 (10 + 4 * roundTripMillis) * get(Parameter.OPERATIONS) / 2_000.0 + millisPerMib * bytes / (1 << 20);
         double roundMillis = get(Parameter.CLIENTS) * (1 + 4 * turnMillis)
-                + Math.min(1, get(Parameter.CLIENTS)) * 12 * get(Parameter.COST);
+                + Math.min(1, get(Parameter.CLIENTS)) * 12 * get(Parameter.COST)
+                + 12 * (get(Parameter.DISK) + Math.min(1, get(Parameter.JAR_CHANGES)) * roundTripMillis);
         return roundMillis <= (get(Parameter.INTERVAL) >= 100 ? 20 : 5) ? 0 : Math.round(20 * roundMillis);
     }
 
@@ -184,16 +228,25 @@ public final class AttackPlan {
         return Arrays.stream(Parameter.values()).map(Parameter::label).collect(Collectors.joining(", "));
     }
 
-    /** Returns whether the first primary is correct, and has no reason to resign. */
+    /** Returns whether the first primary is correct, keeps up with its backups, and has no reason to resign. */
     boolean mustKeepFirstPrimary() {
         boolean requestsViewChange = get(Parameter.STATUS) == 2;
-        return get(Parameter.REPLICA) != 0 && get(Parameter.PREFERRED) % 4 == 0 && !requestsViewChange;
+        boolean isTooSlow =
+                get(Parameter.SLOWER) >= 200 || (get(Parameter.LATE) > 0 && get(Parameter.LATE_REPLICA) == 0);
+        return get(Parameter.REPLICA) != 0 && get(Parameter.PREFERRED) % 4 == 0 && !requestsViewChange && !isTooSlow;
     }
 
     /** Returns the duration of an expensive batch. */
     long costMillis(int replica) {
-        long percent = 100L + (replica == 0 ? get(Parameter.SLOWER) : 0);
-        return get(Parameter.COST) * percent / 100;
+        return scaled(Parameter.COST, replica);
+    }
+
+    long diskMillis(int replica) {
+        return scaled(Parameter.DISK, replica);
+    }
+
+    private long scaled(Parameter millis, int replica) {
+        return get(millis) * (100L + (replica == 0 ? get(Parameter.SLOWER) : 0)) / 100;
     }
 
     int get(Parameter parameter) {

@@ -10,11 +10,15 @@ import io.pbft.simulator.check.RunCheckers;
 import io.pbft.simulator.node.FixedRateClient;
 import io.pbft.simulator.node.ReplicaNode;
 import io.pbft.simulator.node.World;
+import io.pbft.simulator.workload.BuiltInApplication;
+import io.pbft.simulator.workload.UnusedJarApplication;
 import io.pbft.simulator.world.Topology;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.List;
 import java.util.Locale;
+import java.util.Map;
+import java.util.function.BooleanSupplier;
 
 /**
  * The result of one attack on four replicas with the default parameters, while a correct client writes at a fixed rate. The
@@ -42,6 +46,7 @@ public record AttackRun(
     static final int LAN_BOUND_MILLIS = 250;
     private static final int DISTANT_BOUND_FACTOR = 5;
     private static final int BASELINE_SECONDS = 20;
+    private static final long STEPS_PER_MILLI = 100_000;
 
     /** Client i is in region i, so the colluding clients use the IDs after the last region. */
     private static final int FIRST_COLLUDING_CLIENT = 5;
@@ -55,13 +60,13 @@ public record AttackRun(
     }
 
     private static AttackRun run(AttackPlan plan, Topology topology, int seconds, boolean attacked, long boundMillis) {
-        World world = new World(options(plan, topology), false);
+        World world = createWorld(plan, topology);
         List<ReplicaNode> replicas = new ArrayList<>();
         RunCheckers checks = new RunCheckers(world, replicas::get);
         int faulty = plan.get(Parameter.REPLICA);
         for (int id = 0; id < REPLICAS; id++) {
             replicas.add(new ReplicaNode(world, id, false, world.takeSealer(NodeId.replica(id)), false, checks));
-            setCost(replicas.get(id), plan.costMillis(id));
+            setCosts(replicas.get(id), plan);
         }
         int victim = plan.get(Parameter.SITE);
         FixedRateClient client = new FixedRateClient(world, victim, checks);
@@ -72,8 +77,15 @@ public record AttackRun(
                         new ColludingClient(world, plan, replicas.get(faulty), FIRST_COLLUDING_CLIENT + i);
                 world.eventQueue().scheduleAfter(1_000L * i, colluder::sendBursts);
             }
+            if (plan.get(Parameter.JAR_CHANGES) > 0) {
+                new ColludingAdministrator(world, plan, replicas.get(faulty)).start();
+            }
         }
-        replicas.forEach(replica -> replica.start(false));
+        startReplicas(
+                world,
+                replicas,
+                replicas.get(plan.get(Parameter.LATE_REPLICA)),
+                attacked ? plan.get(Parameter.LATE) : 0);
         client.start();
         int intervalMillis = plan.get(Parameter.INTERVAL);
         List<Long> millis = client.write(Math.max(1, seconds * 1_000 / intervalMillis), 1_000L * intervalMillis);
@@ -97,21 +109,59 @@ public record AttackRun(
                                 .anyMatch(violation -> violation.check() == Check.ROBUSTNESS));
     }
 
+    private static World createWorld(AttackPlan plan, Topology topology) {
+        SimOptions options = options(plan, topology);
+        return plan.get(Parameter.JAR_CHANGES) == 0
+                ? new World(options, false)
+                : new World(
+                        options,
+                        false,
+                        random ->
+                                new UnusedJarApplication(new BuiltInApplication(options.workload(), 0, random), false));
+    }
+
+    private static void startReplicas(World world, List<ReplicaNode> replicas, ReplicaNode late, long lateMillis) {
+        if (lateMillis == 0) {
+            replicas.forEach(replica -> replica.start(false));
+            return;
+        }
+        List<ReplicaNode> peers =
+                replicas.stream().filter(replica -> replica != late).toList();
+        peers.forEach(peer -> {
+            peer.start(false);
+            peer.onPeerAbsent(late.index());
+        });
+        world.eventQueue().scheduleAfter(1_000 * lateMillis, () -> {
+            late.start(false);
+            peers.forEach(peer -> peer.onConnectionChange(late.index(), true));
+        });
+    }
+
     /** A Byzantine primary needs no time, so that it can choose all of its delays. */
-    private static void setCost(ReplicaNode replica, long millis) {
+    private static void setCosts(ReplicaNode replica, AttackPlan plan) {
+        BooleanSupplier isFree = () -> replica.isByzantine()
+                && replica.report().filter(ReplicaReport::primary).isPresent();
+        replica.diskHealth()
+                .delayStateWrites(() -> isFree.getAsBoolean() ? 0 : 1_000 * plan.diskMillis(replica.index()));
         replica.setExecutionMillis(batch -> {
             boolean isExpensive = batch.calls().stream().anyMatch(call -> call.client() == FIRST_COLLUDING_CLIENT);
-            return isExpensive
-                            && !(replica.isByzantine()
-                                    && replica.report().orElseThrow().primary())
-                    ? millis
-                    : 0;
+            return isExpensive && !isFree.getAsBoolean() ? plan.costMillis(replica.index()) : 0;
         });
+        if (plan.get(Parameter.COUNTED) == 1) {
+            replica.setStepsByClient(batch -> replica.executionMillis(batch) == 0
+                    ? Map.of()
+                    : Map.of(FIRST_COLLUDING_CLIENT, STEPS_PER_MILLI * plan.get(Parameter.COST)));
+        }
     }
 
     private static SimOptions options(AttackPlan plan, Topology topology) {
         int preferred = plan.get(Parameter.PREFERRED);
-        return SimOptions.parse(List.of("--topology", topology.name().toLowerCase(Locale.ROOT))).toBuilder()
+        List<String> words =
+                new ArrayList<>(List.of("--topology", topology.name().toLowerCase(Locale.ROOT)));
+        if (plan.get(Parameter.JAR_CHANGES) > 0) {
+            words.addAll(List.of("--administrators", "1"));
+        }
+        return SimOptions.parse(words).toBuilder()
                 .clients(FIRST_COLLUDING_CLIENT + plan.get(Parameter.CLIENTS))
                 .parameters(
                         preferred < REPLICAS

@@ -247,7 +247,7 @@ public final class World {
     }
 
     /** Hands out the initial key of {@code node}. Only that node may call this, and only once. */
-    NodeKey takeKey(NodeId node) {
+    public NodeKey takeKey(NodeId node) {
         Signer signer = unclaimedSigners.remove(node);
         if (signer == null) {
             throw new IllegalStateException("the signer of " + node + " was handed out already");

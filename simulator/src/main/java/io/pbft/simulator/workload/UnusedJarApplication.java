@@ -15,8 +15,12 @@ import io.pbft.replica.service.Services;
 import java.util.List;
 import java.util.Optional;
 
-/** Adds a pinned jar to an application. No client calls the jar, but replicas must confirm the outcome of every batch. */
-public record UnusedJarApplication(Application inner) implements Application {
+/**
+ * Adds a pinned jar that no client calls to an application.
+ *
+ * @param isActive whether the genesis activates the jar, so that replicas must confirm the outcome of every batch
+ */
+public record UnusedJarApplication(Application inner, boolean isActive) implements Application {
     private static final String SERVICE = "unused";
     private static final PinnedJar JAR = PinnedJar.of(SERVICE, 1, () -> new ServiceProvider() {
         @Override
@@ -29,6 +33,14 @@ public record UnusedJarApplication(Application inner) implements Application {
             return new WorkloadMachine();
         }
     });
+
+    public UnusedJarApplication(Application inner) {
+        this(inner, true);
+    }
+
+    public static JarVersion jar() {
+        return JAR.version();
+    }
 
     @Override
     public StateMachine newMachine(String node, boolean correct) {
@@ -57,7 +69,7 @@ public record UnusedJarApplication(Application inner) implements Application {
 
     @Override
     public List<JarVersion> jars() {
-        return List.of(JAR.version());
+        return isActive ? List.of(jar()) : List.of();
     }
 
     @Override

@@ -2,6 +2,7 @@ package io.pbft.simulator.world;
 
 import io.pbft.simulator.NodeFault;
 import java.util.function.Consumer;
+import java.util.function.LongSupplier;
 
 /**
  * The condition of a replica's disk, which stores both its journal and its state. A failing disk reports an error for
@@ -14,6 +15,7 @@ public final class DiskHealth {
     private boolean failing;
     private boolean slow;
     private long stateStalledUntilMicros;
+    private LongSupplier stateDelayMicros = () -> 0;
     private Consumer<NodeFault.Kind> observer = kind -> {};
 
     /** Notifies {@code observer} whenever a fault affects a write. */
@@ -46,10 +48,15 @@ public final class DiskHealth {
         stateStalledUntilMicros = Math.max(stateStalledUntilMicros, untilMicros);
     }
 
+    /** Delays each write of the state store. */
+    public void delayStateWrites(LongSupplier micros) {
+        stateDelayMicros = micros;
+    }
+
     /** Returns the time at which a write of the state store starts if it is submitted now. */
     public long stateWriteStartMicros(long nowMicros) {
         reportIf(nowMicros < stateStalledUntilMicros, NodeFault.Kind.STALL_STATE);
-        return Math.max(nowMicros, stateStalledUntilMicros);
+        return Math.max(nowMicros + stateDelayMicros.getAsLong(), stateStalledUntilMicros);
     }
 
     /** Returns the latency of write {@code number} on the disk identified by {@code key}, in virtual microseconds. */

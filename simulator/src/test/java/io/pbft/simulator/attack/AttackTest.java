@@ -5,8 +5,12 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.pbft.simulator.OptionError;
 import io.pbft.simulator.world.Topology;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.regex.Pattern;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -115,7 +119,7 @@ class AttackTest {
         AttackPlan worst = AttackSearch.findWorst(12, 3, Topology.LAN, trials::add);
         AttackRun repeated = run(worst.toString(), Topology.LAN, 30);
         assertThat(trials)
-                .hasSize(3)
+                .hasSize(4)
                 .noneMatch(trial -> trial.isWorseThan(repeated))
                 .anyMatch(repeated::isWorseThan);
     }
@@ -154,6 +158,51 @@ class AttackTest {
         AttackRun run = run("clients=1," + plan, Topology.LAN, 10);
         assertThat(run.highestView()).isEqualTo(1);
         assertThat(run.maxMillis()).isLessThan(10_000);
+    }
+
+    @ParameterizedTest
+    @ValueSource(strings = {"stall=300", "stall=700", "stall=3500"})
+    void repeatedJarChangesDoNotProtectAPrimaryThatWithholdsItsCheckpoint(String stall) {
+        AttackRun run = run("jar-changes=100," + stall, Topology.LAN, 10);
+        assertThat(run.maxMillis()).as("the attack has an effect").isGreaterThan(run.boundMillis());
+        assertThat(run.highestView()).as("%s", run).isEqualTo(1);
+    }
+
+    /** With {@code mute=1}, each checkpoint needs the primary's vote. Otherwise, the backups continue without it. */
+    @Tag("slow")
+    @ParameterizedTest
+    @CsvSource(
+            delimiter = ' ',
+            value = {
+                "LAN jar-changes=20,disk=100,slower=190",
+                "LAN jar-changes=20,disk=100,slower=190,mute=1",
+                "LAN jar-changes=200,disk=900,slower=190",
+                "LAN jar-changes=200,disk=900,slower=190,mute=1",
+                "WAN5 jar-changes=50,mute=1"
+            })
+    void repeatedJarChangesDoNotReplaceACorrectPrimary(Topology topology, String plan) {
+        AttackRun run = run("replica=1,status=3," + plan, topology, 30);
+        assertThat(run.maxMillis()).as("writes wait for checkpoints").isGreaterThan(300);
+        assertThat(run.highestView()).as("%s", run).isZero();
+    }
+
+    @ParameterizedTest
+    @ValueSource(ints = {0, 1})
+    void singleJarChangeDoesNotReplaceAPrimaryWithAMuchSlowerDisk(int mute) {
+        AttackRun run = run("replica=1,status=3,jar-changes=6000,disk=300,slower=1000,mute=" + mute, Topology.LAN, 10);
+        assertThat(run.maxMillis()).isGreaterThan(3_000);
+        assertThat(run.highestView()).as("%s", run).isZero();
+    }
+
+    @Test
+    void searchUsesThePlansInTheTableOfExcuses() throws IOException {
+        String spec = Files.readString(Path.of("../spec/timing.md"));
+        assertThat(Pattern.compile("`([a-z=,0-9-]+)`(?=[^|\\n]*\\|\\n)")
+                        .matcher(spec.substring(spec.indexOf("## Extended timers and excused delays")))
+                        .results()
+                        .map(match -> match.group(1)))
+                .hasSameElementsAs(AttackPlan.EXCUSES);
+        AttackPlan.EXCUSES.forEach(AttackPlan::parse);
     }
 
     @Test

@@ -51,6 +51,8 @@ class PlantedBugsTest {
         "local-steps-defer-calls, agreement",
         "batch-budget-without-shares, liveness",
         "immediate-query-with-quorum, linearizability",
+        "old-view-change-halts-rejoined, robustness",
+        "jar-wait-without-limit, latency",
     })
     @Tag("long")
     void bugsOfOtherKindsAreCaught(String name, String check) {

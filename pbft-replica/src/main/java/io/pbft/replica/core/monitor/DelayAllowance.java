@@ -114,7 +114,7 @@ final class DelayAllowance {
         boolean isMissing = unstable >= Math.max(interval, (state.parameters.window() / interval - 2L) * interval)
                 || state.lastExecuted() >= DivergenceRecovery.orderingLimitSeq(state)
                 || (unstable >= interval && state.log.logSize().mayBeFullOnPrimary());
-        return state.jarBarrier.isWaiting() || (isMissing && !mayPrimaryWithhold(next));
+        return isMissing && !mayPrimaryWithhold(next);
     }
 
     /** A primary can block a checkpoint by keeping one backup behind and sending no matching CHECKPOINT. */

@@ -107,6 +107,8 @@ public final class PrimaryMonitor {
         if (slowPrimary.grace.suspendsTimers()) {
             idleSinceTick = Math.min(state.currentTick(), timerStartTick() + 1);
             state.queue.excuseTick(state.currentTick());
+        } else if (jarChangeSuspendsFairness()) {
+            state.queue.excuseTick(state.currentTick());
         }
         if (!hasPendingWork()) {
             idleSinceTick = state.currentTick();
@@ -129,10 +131,17 @@ public final class PrimaryMonitor {
     private boolean awaitsCheckpoint() {
         boolean isLogFull = state.log.logSize().isFull(0)
                 && state.lastExecuted() >= state.config.checkpointFrom(state.lowWaterMark() + 1);
-        return (isLogFull || state.jarBarrier.isWaiting())
+        return (isLogFull || slowPrimary.jarWait.isExcused())
                 && state.currentTick() - state.progress.lastProgressTick()
                         < LAGGING_TIMEOUT_FACTOR
                                 * state.progress.backoffTimeoutTicks(state.parameters.requestTimeoutMillis());
+    }
+
+    /** The tick after each batch counts, so that a series of jar changes cannot stop the timer (rule: bounded jar wait). */
+    private boolean jarChangeSuspendsFairness() {
+        return slowPrimary.jarWait.isExcused()
+                && state.currentTick() > state.progress.lastProgressTick() + 1
+                && !slowPrimary.hasSkippedRequest();
     }
 
     private boolean isMonitoringBackup() {

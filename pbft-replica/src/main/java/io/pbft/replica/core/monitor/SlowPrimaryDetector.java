@@ -28,6 +28,7 @@ public final class SlowPrimaryDetector {
     static final int REFILL_DIVISOR = 500;
 
     final ExecutionGrace grace;
+    final JarChangeWait jarWait;
 
     private final ReplicaState state;
     private final DelayAllowance allowance;
@@ -53,6 +54,7 @@ public final class SlowPrimaryDetector {
     public SlowPrimaryDetector(ReplicaState state, PeerProgress peers, Checkpoints checkpoints) {
         this.state = state;
         this.grace = new ExecutionGrace(state);
+        this.jarWait = new JarChangeWait(state, peers, checkpoints);
         this.allowance = new DelayAllowance(state, peers, checkpoints);
         this.forwarded = new ForwardedRequests(state, allowance);
         this.usedMicros = new long[state.members.idLimit()];
@@ -100,9 +102,14 @@ public final class SlowPrimaryDetector {
         grace.tick(forwarded::hasSkippedRequest);
     }
 
+    boolean hasSkippedRequest() {
+        return forwarded.hasSkippedRequest();
+    }
+
     /** Advances one tick in the normal case. */
     void tick() {
         allowance.tick();
+        jarWait.tick();
         if (seqsWithTurn.removeIf(seq -> seq <= state.lastExecuted())) {
             state.progress.recordProgress();
         }
@@ -116,7 +123,7 @@ public final class SlowPrimaryDetector {
         if (state.isTransferringState()) {
             forwarded.clear();
         } else {
-            charge(forwarded.tick(grace.suspendsTimers()));
+            charge(forwarded.tick(grace.suspendsTimers() || jarWait.isExcused()));
         }
     }
 

@@ -1,0 +1,103 @@
+package io.pbft.replica.core.monitor;
+
+import io.pbft.protocol.message.Status;
+import io.pbft.replica.core.checkpoint.Checkpoints;
+import io.pbft.replica.core.state.PeerProgress;
+import io.pbft.replica.core.state.ReplicaState;
+import java.util.Map;
+import java.util.TreeMap;
+
+/**
+ * Decides whether the checkpoint before a jar change excuses the primary (rule: bounded jar wait). An administrator can request
+ * any number of these checkpoints, and a faulty primary can withhold its vote for each. The time in which the primary is behind
+ * this replica is therefore limited. See spec/timing.md. Not thread-safe.
+ */
+final class JarChangeWait {
+    /** Covers a primary that needs up to three times as long as this replica to write a checkpoint. */
+    private static final int GRACE_FACTOR = 2;
+
+    /** A reserve regains one tick in this many. */
+    private static final int REFILL_INTERVAL_TICKS = 5_000;
+
+    private final ReplicaState state;
+    private final PeerProgress peers;
+    private final Checkpoints checkpoints;
+
+    /** The remaining grace of each checkpoint that a correct primary may still be writing. */
+    private final TreeMap<Long, Long> graceTicksBySeq = new TreeMap<>();
+
+    /** The used part of each replica's reserve. It outlasts the view, like the delay budget. */
+    private final long[] usedReserveTicks;
+
+    /** The last checkpoint for which this replica has waited, or -1. */
+    private long lastSeq = -1;
+
+    private boolean isExcused;
+
+    JarChangeWait(ReplicaState state, PeerProgress peers, Checkpoints checkpoints) {
+        this.state = state;
+        this.peers = peers;
+        this.checkpoints = checkpoints;
+        this.usedReserveTicks = new long[state.members.idLimit()];
+    }
+
+    void tick() {
+        if (state.currentTick() % REFILL_INTERVAL_TICKS == 0) {
+            for (int replica = 0; replica < usedReserveTicks.length; replica++) {
+                usedReserveTicks[replica] = Math.max(0, usedReserveTicks[replica] - 1);
+            }
+        }
+        long seq = state.lastExecuted();
+        // A correct primary has executed a batch before it proposes a whole pipeline beyond it.
+        long oldestSeq = Math.max(0, seq - state.parameters.pipelineDepth());
+        graceTicksBySeq.headMap(oldestSeq).clear();
+        if (!state.jarBarrier.isWaiting()) {
+            isExcused = spendGrace() || (lastSeq >= oldestSeq && isPrimaryStillWaiting() && spendReserve());
+            return;
+        }
+        if (lastSeq != seq) {
+            lastSeq = seq;
+            addGrace(state.connections.distanceTicks());
+        }
+        if (state.localCheckpoints.root(seq) == null) {
+            addGrace(GRACE_FACTOR);
+            isExcused = true;
+        } else {
+            isExcused = !checkpoints.lacksMatchingVote(state.primary(), seq) || spendGrace() || spendReserve();
+        }
+    }
+
+    boolean isExcused() {
+        return isExcused;
+    }
+
+    /** The backups can make a checkpoint stable without the primary, which still needs its own copy before it continues. */
+    private boolean isPrimaryStillWaiting() {
+        Status status = peers.lastStatus(state.primary());
+        return state.queue.size() > 0 && status != null && status.lastExecuted() <= lastSeq;
+    }
+
+    private void addGrace(long ticks) {
+        if (ticks > 0) {
+            graceTicksBySeq.merge(lastSeq, ticks, Long::sum);
+        }
+    }
+
+    private boolean spendGrace() {
+        Map.Entry<Long, Long> oldest = graceTicksBySeq.pollFirstEntry();
+        if (oldest != null && oldest.getValue() > 1) {
+            graceTicksBySeq.put(oldest.getKey(), oldest.getValue() - 1);
+        }
+        return oldest != null;
+    }
+
+    private boolean spendReserve() {
+        long reserveTicks =
+                (long) PrimaryMonitor.LAGGING_TIMEOUT_FACTOR * state.toTicks(state.parameters.requestTimeoutMillis());
+        if (usedReserveTicks[state.primary()] >= reserveTicks) {
+            return false;
+        }
+        usedReserveTicks[state.primary()]++;
+        return true;
+    }
+}
