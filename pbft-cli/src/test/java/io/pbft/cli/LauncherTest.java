@@ -18,7 +18,6 @@ import java.util.concurrent.TimeUnit;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import java.util.stream.Stream;
-import org.assertj.core.api.InstanceOfAssertFactories;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
@@ -257,28 +256,6 @@ class LauncherTest {
         }
     }
 
-    @ParameterizedTest
-    @ValueSource(strings = {"PBFT_JAVA_OPTS", "JAVA_TOOL_OPTIONS", "JDK_JAVA_OPTIONS", "_JAVA_OPTIONS"})
-    void userOptionsOverrideTheDefaultsInARealJvm(String variable) throws Exception {
-        useRealJvm();
-        Run run = runWith(variable + "=-XX:+UseG1GC -XX:TieredStopAtLevel=3 -XX:+PrintCommandLineFlags", "get");
-        assertThat(run.exit()).as(run.err()).isZero();
-        assertThat(run.out()).isEmpty();
-        assertThat(run.err().lines().filter(line -> line.contains("MaxHeapSize")))
-                .singleElement(InstanceOfAssertFactories.STRING)
-                .contains("-XX:+UseG1GC", "-XX:TieredStopAtLevel=3");
-    }
-
-    @ParameterizedTest
-    @ValueSource(strings = {"PBFT_JAVA_OPTS", "JAVA_TOOL_OPTIONS", "JDK_JAVA_OPTIONS", "_JAVA_OPTIONS"})
-    void jvmThatCannotStartIsAConfigurationError(String variable) throws Exception {
-        useRealJvm();
-        Run run = runWith(variable + "=-Xms64m -Xmx32m", "get");
-        assertThat(run.exit()).isEqualTo(2);
-        assertThat(run.out()).isEmpty();
-        assertThat(run.err()).contains("pbft: Java cannot start with your options", "heap size");
-    }
-
     @Test
     void archiveIsCreatedWithoutTheUsersOptions() throws Exception {
         script(jdk.resolve("bin/java"), """
@@ -308,24 +285,6 @@ class LauncherTest {
     void failingToolIsNotANegativeResult() throws Exception {
         script(tools.resolve("cp"), "#!/bin/sh\nexit 1\n");
         assertThat(run(root.resolve("pbft"), "get").exit()).isEqualTo(2);
-    }
-
-    /** Makes the stub start a real JVM with the launcher's options, which prints its version instead of running the jar. */
-    private void useRealJvm() throws IOException {
-        script(jdk.resolve("bin/java"), """
-            #!/bin/sh
-            case $* in
-                *warm-up | *-Xshare:dump*) exit ;;
-            esac
-            for word; do
-                shift
-                case $word in
-                    -jar) set -- "$@" -version ;;
-                    *) set -- "$@" "$word" ;;
-                esac
-            done
-            exec '%s/bin/java' "$@"
-            """.formatted(REAL_HOME));
     }
 
     private Run runWith(String assignment, String command) throws IOException, InterruptedException {
@@ -407,7 +366,7 @@ class LauncherTest {
         assertThat(run.err()).endsWith("[ERROR] x\npbft: the build failed, see above\n");
     }
 
-    private static Path launcher() {
+    static Path launcher() {
         Path at = Path.of("").toAbsolutePath();
         while (at != null && !Files.isRegularFile(at.resolve(".ci/run"))) {
             at = at.getParent();

@@ -86,7 +86,7 @@ public final class JavaCommand {
         if (ownOptions.stream().noneMatch(option -> option.matches(HEAP_SIZE_OPTION))) {
             options.addAll(List.of(INITIAL_HEAP, MAXIMUM_HEAP));
         }
-        if (ownOptions.stream().noneMatch(option -> option.matches("-XX:\\+Use\\w+GC"))) {
+        if (ownOptions.stream().noneMatch(option -> option.matches("-XX:\\+(Use\\w+GC|AggressiveHeap)"))) {
             options.add("-XX:+UseSerialGC");
         }
         options.addAll(ownOptions);

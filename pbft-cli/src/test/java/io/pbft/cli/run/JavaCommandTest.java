@@ -12,7 +12,16 @@ import org.junit.jupiter.params.provider.ValueSource;
 
 class JavaCommandTest {
     @ParameterizedTest
-    @ValueSource(strings = {"-Dnothing=more", "-Xmx128m", "-XX:MaxHeapSize=128m", "-Xmx2g", "-Xms512m", "-XX:+UseG1GC"})
+    @ValueSource(
+            strings = {
+                "-Dnothing=more",
+                "-Xmx128m",
+                "-XX:MaxHeapSize=128m",
+                "-Xmx2g",
+                "-Xms512m",
+                "-XX:+UseG1GC",
+                "-XX:+AggressiveHeap"
+            })
     void replicaJvmStartsWithUserOptions(String option) throws Exception {
         List<String> command = new ArrayList<>();
         command.add(Path.of(System.getProperty("java.home"), "bin", "java").toString());
