@@ -7,6 +7,7 @@ import io.pbft.checkpoint.journal.SegmentJournal;
 import io.pbft.cli.cluster.ClusterDirectory;
 import io.pbft.cli.cluster.LocalAdminClient;
 import io.pbft.cli.cluster.StatusResult;
+import io.pbft.cli.run.LocalReplicas;
 import io.pbft.protocol.ClusterConfig;
 import io.pbft.protocol.Era;
 import io.pbft.protocol.message.CheckpointCertificate;
@@ -15,7 +16,6 @@ import io.pbft.protocol.repair.Repair;
 import io.pbft.replica.journal.JournalContents;
 import io.pbft.replica.server.ReplicaFolder;
 import io.pbft.replica.server.ReplicaStatus;
-import io.pbft.replica.server.admin.AdminEndpoint;
 import io.pbft.replica.server.disk.BackupFile;
 import io.pbft.replica.server.disk.BackupOrigin;
 import io.pbft.replica.server.disk.CertifiedCheckpoint;
@@ -71,19 +71,21 @@ record BackupSource(int replica, BackupFile.Header header, StateSnapshot state, 
             throw CliException.usage("no replica state found in " + replicaFolder.path()
                     + ". Run the backup on a replica's machine, as a user who can read its directory");
         }
-        OptionalInt port = adminPortIfRunning(replicaFolder);
-        String problem = "is not running";
-        if (port.isPresent()) {
-            try {
-                return awaitUpToDate(cluster, id, replicaFolder, port.getAsInt(), err);
-            } catch (IOException | TimeoutException e) {
-                problem = "cannot show that it is up to date (" + e.getMessage() + ")";
+        OptionalInt port = LocalReplicas.adminPortIfRunning(directory.path(), id);
+        String problem;
+        try {
+            return port.isPresent()
+                    ? awaitUpToDate(cluster, id, replicaFolder, port.getAsInt(), err)
+                    : fromDisk(cluster, id, replicaFolder, false, "is not running");
+        } catch (IOException | TimeoutException e) {
+            problem = "cannot show that it is up to date (" + e.getMessage() + ")";
+        } catch (StorageFailure e) {
+            if (!e.isInUse()) {
+                throw e;
             }
+            problem = "seems to run, but its admin endpoint is unreachable (a container must share its network)";
         }
-        String risk = "Replica " + id + " " + problem + ", so the backup has only its last certified checkpoint and its"
-                + " journal, and may lack acknowledged writes. If the cluster is lost, back up every surviving replica,"
-                + " and combine the backups with --other-backup.";
-        return fromDisk(cluster, id, replicaFolder, port.isPresent(), risk);
+        return fromDisk(cluster, id, replicaFolder, true, problem);
     }
 
     private static int chooseReplica(ClusterDirectory directory, ClusterConfig cluster) {
@@ -102,16 +104,6 @@ record BackupSource(int replica, BackupFile.Header header, StateSnapshot state, 
                     + ". Run the backup on a replica's machine, as a user who can read its directory");
         }
         return found;
-    }
-
-    private static OptionalInt adminPortIfRunning(ReplicaFolder replicaFolder) {
-        try {
-            AdminEndpoint.Address address = AdminEndpoint.readAddress(replicaFolder.admin());
-            return ProcessHandle.of(address.pid()).isPresent() ? OptionalInt.of(address.port()) : OptionalInt.empty();
-        } catch (IOException e) {
-            // The replica is not running.
-            return OptionalInt.empty();
-        }
     }
 
     /** Waits for a checkpoint that covers the {@link CommitHorizon} of the command's start. */
@@ -220,7 +212,10 @@ record BackupSource(int replica, BackupFile.Header header, StateSnapshot state, 
 
     /** Needs nothing from the replica's process, whose only thread may be in an endless loop. */
     private static BackupSource fromDisk(
-            ClusterConfig cluster, int id, ReplicaFolder replicaFolder, boolean running, String risk) {
+            ClusterConfig cluster, int id, ReplicaFolder replicaFolder, boolean running, String condition) {
+        String risk = "Replica " + id + " " + condition + ", so the backup has only its last certified checkpoint and"
+                + " its journal, and may lack acknowledged writes. If the cluster is lost, back up every surviving"
+                + " replica, and combine the backups with --other-backup.";
         for (int attempt = 1; ; attempt++) {
             Era era = replicaFolder.newest(cluster).era();
             List<String> risks = new ArrayList<>();

@@ -104,9 +104,10 @@ class EmbeddedBackupTest {
         Path addressFile = ReplicaFolder.of(dir, 0).admin();
         AdminEndpoint.Address real = AdminEndpoint.readAddress(addressFile);
         HttpServer withoutHorizon = HttpServer.create(new InetSocketAddress("127.0.0.1", 0), 0);
-        withoutHorizon.createContext("/checkpoint", exchange -> {
+        withoutHorizon.createContext("/", exchange -> {
             Duration timeout = Duration.ofSeconds(PbftProcess.TIMEOUT_SECONDS);
-            ObjectNode response = LocalAdminClient.get(real.port(), "/checkpoint", timeout, ObjectNode.class);
+            String route = exchange.getRequestURI().getPath();
+            ObjectNode response = LocalAdminClient.get(real.port(), route, timeout, ObjectNode.class);
             response.remove("horizon");
             exchange.sendResponseHeaders(200, 0);
             exchange.getResponseBody().write(response.toString().getBytes(StandardCharsets.UTF_8));
