@@ -44,6 +44,9 @@ class RiskGuardsTest {
     @CsvSource({
         "init --dir D, experimental guest service",
         "init --dir D --services kv --replica a:1 --replica b:1 --replica c:1 --replica d:1, keys of all replicas",
+        "init --dir D --services kv --host 0.0.0.0, 0.0.0.0:7000 is a wildcard",
+        "init --dir D --services kv --replica [::]:1 --replica b:1 --replica c:1 --replica d:1, [::]:1 is a wildcard",
+        "init --dir D --services kv --replica a:1 --replica b:1 --replica c:1 --replica :2, 0.0.0.0:2 is a wildcard",
         "replica --dir D --id 0 --supervised --rejoin, service definition",
         "zookeeper --dir D --listen 0.0.0.0, without authentication",
         "guest forward --dir D cache 6379 --listen 0.0.0.0, without authentication",
@@ -58,7 +61,12 @@ class RiskGuardsTest {
     }
 
     @ParameterizedTest
-    @ValueSource(strings = {"init --dir D", "init --dir D --strict --accept-risks"})
+    @ValueSource(
+            strings = {
+                "init --dir D",
+                "init --dir D --strict --accept-risks",
+                "init --dir D --services kv --host 0.0.0.0"
+            })
     void scriptContinuesAfterTheWarning(String line) {
         CommandRun run = run(line);
 

@@ -81,7 +81,9 @@ final class MemberChange {
     }
 
     /** Adds a replica, in place of {@code leaving} if that is present, and returns its ID. */
-    int addReplica(Optional<ReplicaInfo> leaving, String host, int port, Optional<PublicKey> publicKey) {
+    int addReplica(
+            Optional<ReplicaInfo> leaving, String host, int port, Optional<PublicKey> publicKey, RiskOptions risks) {
+        risks.confirm(RiskOptions.wildcardRisks(host, port));
         int id = nextId();
         boolean local = publicKey.isEmpty() && !options.dryRun();
         PublicKey key = local ? createReplicaDirectory(id) : publicKey.orElseGet(ClusterDirectory::placeholderKey);
@@ -153,7 +155,8 @@ final class MemberChange {
                 spec.commandLine().getErr());
     }
 
-    void move(int id, String host, int port) {
+    void move(int id, String host, int port, RiskOptions risks) {
+        risks.confirm(RiskOptions.wildcardRisks(host, port));
         List<ReplicaInfo> replicas = reconfiguration.replicasWithAddress(id, host, port);
         applyChange(
                 id,

@@ -81,7 +81,8 @@ public final class MemberCommand extends CommandGroup {
             }
             try (AdminSession session = options.connect()) {
                 MemberChange members = new MemberChange(options, spec, session);
-                members.printMessage(String.valueOf(members.addReplica(Optional.empty(), host, port, publicKey)));
+                members.printMessage(
+                        String.valueOf(members.addReplica(Optional.empty(), host, port, publicKey, proposal.risks())));
             }
             return Exit.OK;
         }
@@ -153,7 +154,11 @@ public final class MemberCommand extends CommandGroup {
                 ReplicaInfo leaving = members.requireReplica(id);
                 members.confirmLedgerGaps(id, proposal.risks());
                 int newId = members.addReplica(
-                        Optional.of(leaving), host.orElse(leaving.host()), port.orElse(leaving.port()), publicKey);
+                        Optional.of(leaving),
+                        host.orElse(leaving.host()),
+                        port.orElse(leaving.port()),
+                        publicKey,
+                        proposal.risks());
                 members.printMessage(String.valueOf(newId));
             }
             return Exit.OK;
@@ -201,7 +206,7 @@ public final class MemberCommand extends CommandGroup {
             try (AdminSession session = options.connect()) {
                 MemberChange members = new MemberChange(options, spec, session);
                 ReplicaInfo member = members.requireReplica(id);
-                members.move(id, host.orElse(member.host()), port.orElse(member.port()));
+                members.move(id, host.orElse(member.host()), port.orElse(member.port()), proposal.risks());
             }
             return Exit.OK;
         }

@@ -183,6 +183,9 @@ public final class RestoreCommand implements Callable<Integer> {
             found.add("The backup could be forged, because it was verified only with the keys that it lists itself."
                     + " Pass the old cluster.json as --config.");
         }
+        planned.replicaAddresses()
+                .forEach(
+                        address -> found.addAll(RiskOptions.wildcardRisks(address.getHostString(), address.getPort())));
         if (source.charter().exists()) {
             found.add("The cluster will be restored without its charter, so one administrator will control the data of"
                     + " all organizations. To keep the charter, found a successor with 'pbft genesis build --backup'.");

@@ -124,6 +124,9 @@ public final class InitCommand implements Callable<Integer> {
             found.add("This machine will have the keys of all replicas, so an intruder here would control the cluster."
                     + " Run 'pbft key generate' on each replica's machine, and pass the results with --public-key.");
         }
+        planned.replicaAddresses()
+                .forEach(
+                        address -> found.addAll(RiskOptions.wildcardRisks(address.getHostString(), address.getPort())));
         return found;
     }
 

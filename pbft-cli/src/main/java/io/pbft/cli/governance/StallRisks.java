@@ -1,5 +1,6 @@
 package io.pbft.cli.governance;
 
+import io.pbft.cli.support.RiskOptions;
 import io.pbft.protocol.Limits;
 import io.pbft.protocol.ProtocolParameters;
 import io.pbft.protocol.Quorum;
@@ -78,9 +79,10 @@ public final class StallRisks {
         return warnings;
     }
 
-    /** Returns the warnings about the parameters, the recovery schedule and the charter. */
+    /** Returns the warnings about the parameters, the addresses, the recovery schedule and the charter. */
     static List<String> of(EraConfig era) {
         List<String> warnings = new ArrayList<>(of(era.parameters()));
+        era.replicas().forEach(replica -> warnings.addAll(RiskOptions.wildcardRisks(replica.host(), replica.port())));
         Quorum quorum = new Quorum(era.replicas().size());
         for (Organization owner : era.charter().organizations()) {
             if (quorum.replicas() - owner.replicas().size() < quorum.quorum()) {

@@ -94,6 +94,15 @@ public final class RiskOptions {
                         + " without authentication. Listen on 127.0.0.1, or restrict the port with a firewall.");
     }
 
+    /** Describes the risk of a wildcard such as 0.0.0.0 or :: as a replica's agreed address. It resolves no name. */
+    public static List<String> wildcardRisks(String host, int port) {
+        return host.matches("(?i)\\[?(::ffff:)?[0:.]+]?")
+                ? List.of(Addresses.format(host, port) + " is a wildcard address, so peers and clients would dial their"
+                        + " own machines instead of the replica. Specify an address that they can reach. To listen on"
+                        + " all interfaces, start the replica with --listen 0.0.0.0.")
+                : List.of();
+    }
+
     /** A caller that captures the command's output would also hide the question from the user. */
     private boolean mayAsk() {
         return spec.commandLine().getOut() instanceof StandardOutput

@@ -119,6 +119,21 @@ class SettingsCommandsTest {
         assertThat(succeed("limit", "none")).contains("state size limit: none");
     }
 
+    /** The dry runs keep a replica from listening on all interfaces if a guard fails. */
+    @Test
+    @Tag("slow")
+    void wildcardAddressOfAMemberIsARisk() {
+        create("init", "--services", "kv");
+        for (String change : List.of("member move 3", "member replace 3", "member add")) {
+            String command = change + " --dry-run --port 7000 --host ";
+            CommandRun refused = run(command + "0.0.0.0 --strict");
+            assertThat(refused.err()).contains("0.0.0.0:7000 is a wildcard", "--accept-risks");
+            assertThat(refused.exit()).isEqualTo(1);
+            succeed(command + "0.0.0.0");
+            succeed(command + "127.0.0.1 --strict");
+        }
+    }
+
     @Test
     @Tag("slow")
     void clientAtItsQuotaDeletesDataWhileOthersKeepWriting() {

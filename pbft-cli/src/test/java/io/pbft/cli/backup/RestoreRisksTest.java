@@ -106,6 +106,10 @@ class RestoreRisksTest {
         assertRefused(
                 CommandRun.of("restore", "--strict", "--dir", restored, config(), "--clients=3", backup),
                 "--keep-clients");
+        assertRefused(
+                CommandRun.of(
+                        "restore", "--strict", "--dir", restored, config(), "--keep-clients", "--host=0.0.0.0", backup),
+                "is a wildcard");
         assertThat(restore("live").exit()).isZero();
     }
 

@@ -97,6 +97,13 @@ class OfflineCommandsTest {
         return review(MissingNode.getInstance(), actions);
     }
 
+    @ParameterizedTest
+    @CsvSource({"0.0.0.0, true", "0, true", "::, true", "0:0:0:0:0:0:0:0, true", "10.0.0.0, false", "::1, false"})
+    void reviewWarnsAboutAMoveToAWildcardAddress(String host, boolean warns) {
+        assertThat(review(new Action.MoveReplica(0, host, 7000)).contains("is a wildcard"))
+                .isEqualTo(warns);
+    }
+
     @Test
     void installationNeedsEveryFounderAndCanBeRepeated() throws Exception {
         assertThat(orgs.fail("birch", "genesis install", genesis, approvals.subList(0, 3)))
