@@ -44,6 +44,9 @@ public final class LmdbEnvironment implements AutoCloseable {
     /** EINVAL, EFBIG, MDB_CORRUPTED and MDB_PAGE_NOTFOUND. */
     private static final Set<Integer> INVALID_PAGE_ERRORS = Set.of(22, 27, -30_796, -30_797);
 
+    /** LMDB locks the byte of its lock file whose offset is the reader's process ID, and fails with this code if it is taken. */
+    private static final int EAGAIN = 11;
+
     /** The mode rw-rw---- for new files. By default, every user could read the state. */
     private static final int OWNER_AND_GROUP = 0b110_110_000;
 
@@ -461,6 +464,12 @@ public final class LmdbEnvironment implements AutoCloseable {
     private static StorageFailure failure(String problem, String label, Path dir, Exception cause) {
         int errno = cause instanceof LmdbNativeException error ? error.getResultCode() : 0;
         String subject = label + " " + dir.toAbsolutePath() + " " + problem;
+        if (errno == EAGAIN) {
+            return new StorageFailure(
+                    subject + ", because a process in a different container reads it under the same process ID. Run"
+                            + " the command in that container, or let both containers share their process IDs",
+                    cause);
+        }
         return FullDiskDetector.failure(subject, dir, errno, String.valueOf(cause.getMessage()), cause);
     }
 

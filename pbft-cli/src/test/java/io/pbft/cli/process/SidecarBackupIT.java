@@ -57,6 +57,10 @@ class SidecarBackupIT {
             PbftProcess.Result refused = shell(CONTAINER + " -n" + pbft + backup + "refused --strict");
             assertThat(refused.exit()).as(refused.err()).isEqualTo(1);
 
+            try (PbftProcess sameId = PbftProcess.startAfter(
+                    "set -- " + CONTAINER + " \"$@\"", "backup", "--dir", dir, "--id", 0, temp.resolve("same"))) {
+                assertThat(sameId.result().err()).contains("same process ID");
+            }
             CommandRun put = CommandRun.of("put", "--dir", dir, "--timeout", PbftProcess.TIMEOUT_SECONDS, "k", "v");
             assertThat(put.exit()).as("the quorum still includes replica 0").isZero();
         }
