@@ -46,7 +46,13 @@ final class BatchDeferral {
         return !executed.deferredCalls().isEmpty() && Collections.binarySearch(executed.deferredCalls(), call) >= 0;
     }
 
-    /** The first client that misses its turn in an interval goes first in the next one (rule: outcome budget). */
+    /**
+     * Defers an operation that the batch did not run (rule: outcome budget).
+     *
+     * <p>Once the outcomes of a checkpoint interval have used up their budget, a client may get none of its operations
+     * executed. The primary's round robin has still moved past that client, so the same client could miss its turn in
+     * every interval. The round robin is therefore moved back to the first client that misses its turn in an interval.
+     */
     void defer(long seq, ClientTable.PlannedOperation planned) {
         state.clientTable.deferred.defer(planned);
         deferredRequests.add(planned.request().digest());
@@ -69,7 +75,10 @@ final class BatchDeferral {
             return false;
         }
         if (served.contains(request.client())) {
-            // This restarts the fairness timer, which a missed turn must not do.
+            // A correct primary may pause a client briefly after its turn. Recording the turn makes a backup allow for
+            // that pause, and restarts the timer with which it detects a starved client. This must not happen if none
+            // of the client's operations ran. Otherwise, a faulty primary could order the client only into batches that
+            // defer all of its operations, and would never be replaced.
             state.pacing.onWork(request.client(), 0);
         }
         return state.queue.deferred.tryAdd(request);

@@ -49,13 +49,19 @@ final class BatchFilter {
                 state.parameters.hasLedger() && state.registry.ledgerBudgets().isActive();
     }
 
-    /** Decides on a request that has its client's current key. The caller must plan an admitted one before the next call. */
+    /**
+     * Returns whether the request at {@code index} is executed and recorded, and if so charges it to its ledger budget.
+     * The caller must have checked the request's key. It must also enter an admitted request in the client table before
+     * the next call, or a second copy in the same batch would be charged too.
+     */
     boolean admit(int index) {
         if (!isActive) {
             return true;
         }
         Request request = ordered.requests().get(index).statement();
-        // These requests are free, because a primary could otherwise use up the budgets of others by repeating them.
+        // A request that would execute nothing, such as a duplicate, is neither recorded nor charged. A faulty primary
+        // can order a client's signed request any number of times. If each copy were charged, the primary could use up
+        // the budget of that client's organization.
         List<ClientTable.PlannedOperation> rejected = state.clientTable.planWithoutEffect(timeMillis, request);
         if (rejected != null) {
             rejections.addAll(rejected);
@@ -72,7 +78,11 @@ final class BatchFilter {
         return true;
     }
 
-    /** Charges a whole entry and a head, so that the primary's choice of batches and checkpoints does not matter. */
+    /**
+     * Returns an upper bound for the bytes that a request adds to the ledger. Requests normally share a ledger entry
+     * and a head, but a faulty primary could give each request its own batch and its own checkpoint. Each request
+     * therefore pays for both in full, so that the budget bounds the ledger's growth whatever the primary does.
+     */
     private int chargedBytes(Request request) {
         return ENTRY_BYTES
                 + HEAD_VOTE_BYTES * state.quorum.quorum()
@@ -83,7 +93,8 @@ final class BatchFilter {
 
     /** Returns the batch without the omitted requests, or empty if it is recorded as it was ordered. */
     Optional<Batch> reducedBatch() {
-        // A batch without requests is recorded only if it fires a timer, so that a primary cannot fill the ledger.
+        // A batch that has no requests left and fires no timer becomes a null request, which gets no ledger entry. No
+        // budget pays for such a batch, so a faulty primary could otherwise fill the ledger with them.
         boolean firesTimer = state.isTimerDue(timeMillis);
         if (!isActive || requests.size() == ordered.requests().size()) {
             return ordered.isTimerBatch() && !firesTimer ? Optional.of(Batch.NULL) : Optional.empty();
@@ -92,7 +103,10 @@ final class BatchFilter {
                 requests.isEmpty() && !firesTimer ? Batch.NULL : new Batch(ordered.timeMillis(), requests, keys));
     }
 
-    /** Returns the replies to the omitted requests. A deferred request has none, because it may still be executed. */
+    /**
+     * Returns the rejections of the omitted requests that would have executed nothing. A request that was omitted
+     * because its budget is exhausted gets no reply, because a later batch may still execute it.
+     */
     List<Effect.UnsignedReply> unrecordedReplies(long seq, Replies replies) {
         return rejections.stream()
                 .map(rejected -> replies.buildReply(

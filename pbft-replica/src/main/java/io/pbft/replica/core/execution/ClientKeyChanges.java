@@ -47,8 +47,9 @@ final class ClientKeyChanges {
     }
 
     /**
-     * Handles any key changes among the learners. Their cached replies are retained, because the current batch may
-     * contain more of their requests.
+     * Drops the queued requests of each learner whose key has changed or was removed. Unlike a revoked client, a
+     * learner keeps its sessions. The current batch may contain further operations of that learner, and caching their
+     * replies would fail if the session were gone.
      */
     void onLearnersChanged(Map<Integer, PublicKey> before) {
         dropRequestsOfChangedKeys(before, state.registry.learnerKeys());

@@ -125,13 +125,17 @@ public final class EventSubscriptions {
             return;
         }
         if (subscribe.upToDate() && state.isRejoining()) {
-            // A rejoining replica does not know which COMMITs it promised.
+            // An up-to-date response must cover every batch for which this replica has sent a COMMIT. A rejoining
+            // replica has lost that record with its journal, so it could report a position before an acknowledged
+            // write.
             state.countIgnored(IgnoreReason.FOLLOW_WHILE_REJOINING);
             return;
         }
         if (subscribe.upToDate()
                 && (state.mayEraHaveEnded() || !state.registry.reconfiguration().mayReadFromEra(subscribe.era()))) {
-            // As with reads, a quorum of the members that the client knows may have missed this era's decisions.
+            // The client treats responses from a quorum of its configured members as proof that it has missed no event.
+            // That is false if those members are no longer current, because a later era can commit batches without
+            // them.
             state.countIgnored(IgnoreReason.FOLLOW_ACROSS_ERA_BOUNDARY);
             return;
         }
@@ -148,7 +152,8 @@ public final class EventSubscriptions {
         PendingRequest pending =
                 owner.requestsById.computeIfAbsent(subscribe.id(), id -> new PendingRequest(subscribe));
         waitingCount += isNew ? 1 : 0;
-        // A repeated request still refers to the moment at which it first arrived.
+        // A repeated request keeps the notBeforeSeq of its first arrival. If every retransmission raised it, a slow
+        // replica in a busy cluster might never catch up with it, and would never respond.
         if (isNew || !pending.request.equals(subscribe)) {
             CheckpointCertificate installing = state.transferTarget();
             pending.request = subscribe;
@@ -300,7 +305,12 @@ public final class EventSubscriptions {
         return isDue || !found.marks().isEmpty() || !found.upTo().equals(executed) ? found : null;
     }
 
-    /** The empty prefix matches the events of all services, unless the key limit excludes the named ones. */
+    /**
+     * Returns whether the client's grant, if it has one, permits every service whose events the request can match. The
+     * keys of all named services start with the byte {@link Service#NAMED}. A request that matches this byte by itself,
+     * such as one with an empty prefix and no key limit, would receive the events of all of them. It is therefore
+     * refused to every client under a grant.
+     */
     private boolean isWithinGrant(int client, FollowRequest subscribe) {
         GrantedClients granted = state.registry.ownership().granted();
         return subscribe.matches(Bytes.wrap(new byte[] {Service.NAMED}))

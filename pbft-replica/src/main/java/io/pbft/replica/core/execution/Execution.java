@@ -53,7 +53,10 @@ public final class Execution {
     /** The size of a page of registrations without its entries. */
     private static final int REGISTRATION_PAGE_HEADER_BYTES = 32;
 
-    /** The batch that is currently executing, as it was ordered and as the ledger records it. */
+    /**
+     * The batch that is currently executing. {@code batch} is the batch as it was ordered, and {@code recorded} is the
+     * batch that the ledger records, which lacks the requests that the {@link BatchFilter} has omitted.
+     */
     private record RunningBatch(
             long seq,
             Batch batch,
@@ -126,7 +129,10 @@ public final class Execution {
         return runningBatch == null ? 0 : runningBatch.seq();
     }
 
-    /** Returns the number of leading calls of the last batch that apply quotas, and that have no reply. */
+    /**
+     * Returns the number of calls that were inserted at the start of the last batch to apply the quotas of earlier
+     * proposals. No client sent these calls, so they have results but no replies.
+     */
     public int quotaCallCount() {
         return quotaCallCount;
     }
@@ -166,14 +172,18 @@ public final class Execution {
         if (state.jarBarrier.isWaiting()) {
             return;
         }
-        // Null requests write nothing and hurry to a checkpoint, so they are not delayed.
+        // The throttle does not delay null requests. They write no data, and the primary orders them to reach a
+        // checkpoint sooner, which is often the checkpoint that the replicas need to free their logs.
         if (!batch.isNull() && !throttle.tryAdmitBatch()) {
             return;
         }
         startBatch(slot.seq, committed.digest(), batch, out);
     }
 
-    /** Starts the next batch of a certified ledger, which needs neither a slot nor the throttle. */
+    /**
+     * Starts a batch that comes from a certified ledger or from a repair instead of the log. The caller has already
+     * verified the batch, so it needs no commit certificate. The write throttle does not apply.
+     */
     public void replayNextBatch(Digest digest, Batch batch, Effects out) {
         keyChanges.publishIfChanged(out);
         startBatch(state.lastExecuted() + 1, digest, batch, out);
@@ -250,7 +260,9 @@ public final class Execution {
     private List<Effect.OperationCall> planCalls(
             long seq, List<ClientTable.PlannedOperation> planned, boolean hasRequests) {
         List<Effect.OperationCall> calls = new ArrayList<>();
-        // A null request must not change the state. No request of a client can precede the call that sets its quota.
+        // Quotas that earlier proposals have set are applied before all other calls, so no operation of a new client
+        // runs without its quota. They wait for a batch with an admitted request. Any other batch may count as a null
+        // request, which must not change the state, because the ledger does not record it.
         if (hasRequests) {
             state.registry
                     .drainQuotaChanges()
@@ -285,10 +297,13 @@ public final class Execution {
     }
 
     /**
-     * Returns whether a null request counts as progress. Null requests are needed to reach the checkpoint that frees a
-     * full log, or a sequence number that all replicas are waiting for. They count only for as long as one checkpoint
-     * interval of them takes on a slow network. A correct primary orders nothing else while the log is full, so a
-     * Byzantine primary must not gain time by interleaving a client request.
+     * Returns whether a null request counts as progress, which restarts the timer that leads to a view change.
+     *
+     * <p>Normally it does not, or a faulty primary could order only null requests and never be replaced. However, a
+     * correct primary must order them to reach the checkpoint that frees a full log, an era boundary, or the activation
+     * of the registry. They then count, but only for {@link #NULL_PROGRESS_TIMEOUTS} request timeouts per checkpoint
+     * interval and view, which is enough on a slow network. A client request in between does not restart that period.
+     * Otherwise, a faulty primary could gain a new period with each request that it lets through.
      */
     private boolean isNullRequestProgress(long seq, Batch batch) {
         if (!batch.isNull() || !(state.log.logSize().mayBeFullOnPrimary() || state.needsNullRequests())) {
@@ -324,7 +339,8 @@ public final class Execution {
         if (state.clientTable.setFeatureLevel(executed.featureLevel())) {
             state.queue.dropSettled(state.clientTable);
         }
-        // Timers are no progress while a request waits, or a primary could hide behind a periodic timer.
+        // A fired timer counts as progress only if no client request is due. Otherwise, a service with a periodic timer
+        // would keep restarting the backups' request timers, and a primary that ignores all clients would seem to work.
         progress |= !timerOutcomes.isEmpty() && !state.queue.hasDueRequest(state.currentTick());
         state.markExecuted(done.seq());
         if (progress || isNullRequestProgress(done.seq(), done.batch())) {
@@ -370,7 +386,9 @@ public final class Execution {
         InvariantViolation.check(
                 next == results.size(), "the number of results differs from the number of executed operations");
         state.registry.setFeatureLevel(executed.featureLevel());
-        // Administrative operations run last, because the other results were charged against a budget without them.
+        // The registry's operations run last. The driver has checked the other results against the result budget as it
+        // was at the start of the batch. If an administrative result were cached first, it could take space that the
+        // driver had already given to one of them, and caching that result would then exceed the budget.
         for (ClientTable.PlannedOperation planned : administrators) {
             unsignedReplies.add(replies.buildReply(planned, executeAdminOperation(done.seq(), planned)));
         }
@@ -396,7 +414,9 @@ public final class Execution {
             Map<Bytes, Optional<Bytes>> changes = state.clientTable.evictIdleAndDrainChanges(state.agreedTimeMillis());
             state.eventLog.trim();
             state.outcomes.onRegularCheckpoint();
-            // If a backup kept requests that the primary has dropped, it could stop reading from their client.
+            // Evicting a session settles its queued requests, and the primary drops them instead of ordering them. A
+            // backup must drop them too. Otherwise they would pile up in its queue until it applied backpressure and
+            // stopped reading from their client.
             state.queue.dropSettled(state.clientTable);
             takeSnapshot(done.seq(), changes, out);
         } else if (!state.isRepairing()
@@ -470,8 +490,10 @@ public final class Execution {
     private ClientTable.CachedReply executeAdminOperation(long seq, ClientTable.PlannedOperation planned) {
         int client = planned.request().client();
         ResultBudget budget = state.clientTable.resultBudget(Collections.singleton(client));
-        // Shrink the page if the shared pool is full, so that administrators can still find the client to revoke.
         Map<Integer, PublicKey> learners = state.registry.learnerKeys();
+        // A faulty client can fill the pool that all clients share for their cached results. A full page of a listing
+        // would then be rejected, and administrators could not look up the client to revoke it. In that case, shrink
+        // the page to the share that is guaranteed to each client.
         boolean hasCapacity = budget.newMeter().tryCharge(client, AdminResult.RegistrationPage.BYTES_MAX);
         long pageBytes = hasCapacity
                 ? AdminResult.RegistrationPage.BYTES_MAX

@@ -25,8 +25,10 @@ import java.util.Optional;
 import java.util.TreeMap;
 
 /**
- * Maintains the ledger's commitment: one {@link LedgerEntry} for each executed batch, in a Merkle tree whose right edge
- * is part of the replicated state. It is used only in an era with a ledger. Not thread-safe.
+ * Maintains the Merkle tree over the ledger, which has one {@link LedgerEntry} for each recorded batch. The replicated
+ * state contains only the tree's right edge, its <i>frontier</i>, which is enough to append an entry and to compute the
+ * root. Each CHECKPOINT includes that root, so a stable checkpoint certifies all earlier entries. This class is used
+ * only in an era with a ledger. Not thread-safe.
  */
 public final class LedgerCommitment {
 
@@ -87,7 +89,11 @@ public final class LedgerCommitment {
         append(new Effect.AppendLedger(frontier, entry, Batch.NULL, List.of(), repair), out);
     }
 
-    /** Adds the entries that lead to a kept state. Returns false without changes if they lead elsewhere. */
+    /**
+     * Adds the ledger entries of the batches that a repair skips by installing a kept state. These batches are not
+     * executed again, so their entries come from the repair file. Returns false without changes if appending them does
+     * not produce the frontier that the kept state contains.
+     */
     boolean tryAppendKept(KeptState kept, List<RepairFile.KeptEntry> entries, Effects out) {
         List<Effect.AppendLedger> effects = new ArrayList<>();
         LedgerFrontier reached = frontier;
@@ -132,7 +138,9 @@ public final class LedgerCommitment {
     public long overdueCheckpointSeq() {
         startWaiting();
         boolean overdue = state.currentTick() - awaitedSinceTick >= state.toTicks(UNCERTIFIED_MILLIS_MAX);
-        // While states differ, the remaining sequence numbers are reserved for divergence recovery.
+        // The primary reaches an overdue checkpoint by ordering null requests. While the replicas' states differ, that
+        // checkpoint would not become stable, so the window would not advance. The null requests would only use up the
+        // sequence numbers that the recovery from the divergence needs.
         return overdue && awaitedSeq > state.lowWaterMark() && !state.statesDiffer() ? awaitedSeq : 0;
     }
 

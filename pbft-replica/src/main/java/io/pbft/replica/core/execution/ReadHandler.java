@@ -59,7 +59,14 @@ public final class ReadHandler {
         }
     }
 
-    /** No read sees the state of a rollback, because a client may rely on this replica alone to reveal a write. */
+    /**
+     * Returns the sequence number that must be executed before the read is answered.
+     *
+     * <p>After a rollback to a checkpoint, even a stale read waits until the replica has executed the same batches
+     * again. A client may trust this replica alone, so this may be the only replica that has executed an acknowledged
+     * write. Other clients that query all replicas without waiting for COMMITs depend on it to report that write. See
+     * "Immediate queries" in spec/reads.md.
+     */
     private long requiredSeq(ReadRequest request) {
         return Math.max(state.highestExecuted(), request.upToDate() ? state.log.highestCommitSentSeq() : 0);
     }
@@ -88,8 +95,9 @@ public final class ReadHandler {
     }
 
     /**
-     * Answers the waiting reads that have become ready, in queue order. No read is answered during a state transfer,
-     * because the old state may be incorrect and only the store knows which of the two states is current.
+     * Answers the waiting reads that have become ready, in queue order. No read is answered during a state transfer.
+     * The old state may be incorrect, and the core does not know at which moment the store switches to the new one. A
+     * reply could thus contain a result from one state with the sequence number of the other.
      */
     public void serveReadyReads(Effects out) {
         if (state.isTransferringState()) {

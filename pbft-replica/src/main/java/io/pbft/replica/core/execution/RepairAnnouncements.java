@@ -17,15 +17,23 @@ import java.util.TreeSet;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Tracks the members that have accepted the pending repair. If the repair drops one of this replica's outcomes, any member
- * may have confirmed that outcome, and only that member knows (rule: repair waits for every member). Not thread-safe.
+ * Tracks the members that have accepted the pending repair (rule: repair waits for every member). Not thread-safe.
+ *
+ * <p>Suppose that the repair drops a batch whose outcome this replica has computed. Any member may have collected a
+ * quorum of votes for that outcome and replied to a client, and its peers cannot detect that. Such a member rejects the
+ * repair. This replica therefore signs the repaired state only after every member has announced that it accepted the
+ * repair. The announcement is an OUTCOME message with the repair's digest.
  */
 public final class RepairAnnouncements {
     private final ReplicaState state;
     private final TreeSet<Integer> awaitedMembers = new TreeSet<>();
     private @Nullable OutcomeVote announcement;
 
-    /** Earlier releases do not know the message, so a replica announces a repair only if some member waits for that. */
+    /**
+     * Whether this replica announces the repair. Earlier releases cannot decode an OUTCOME, so it does so only if a
+     * member needs the announcements. Either this replica is waiting for them itself, or it has received one from a
+     * peer.
+     */
     private boolean isNeeded;
 
     private int reportedCount;

@@ -41,7 +41,12 @@ final class RepairExecutor {
         this.announcements = new RepairAnnouncements(state);
     }
 
-    /** A replica with a pending repair loads only stable checkpoints and the kept state before it executes anything. */
+    /**
+     * Decides whether the pending repair can run from the state that was just loaded. A repair with a kept state runs
+     * from its base or from that kept state. Any other repair runs from any checkpoint before its first dropped batch.
+     * The state needs no further check, because a replica with a pending repair executes only from a stable checkpoint
+     * or from the kept state, and never from its own uncertified state.
+     */
     void onStateLoaded(long seq, Digest root, List<StateView.Entry> system) {
         RepairFile file = state.pendingRepair();
         if (file != null) {
@@ -54,7 +59,11 @@ final class RepairExecutor {
         }
     }
 
-    /** Clients may have received the first outcome of the batch (rule: repair keeps executed batches). */
+    /**
+     * Handles a batch whose outcome in the repair differs from that of its first execution (rule: repair keeps executed
+     * batches). Clients may have received the first outcome, and the repaired state would contradict it. The replica
+     * therefore abandons the repair without signing, unless the approvers have permitted such a loss.
+     */
     void onOutcomeDiffered(long seq, Effects out) {
         RepairFile file = state.pendingRepair();
         if (file != null && phase == Phase.RUNNING && file.repair().permittedLoss() != Repair.Loss.KNOWN) {

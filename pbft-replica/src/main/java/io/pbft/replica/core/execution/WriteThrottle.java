@@ -12,7 +12,11 @@ import java.util.TreeSet;
  * thread-safe.
  */
 final class WriteThrottle {
-    /** The primary leaves the last interval of the window unused, and the one before it is throttled. */
+    /**
+     * The throttle starts when unfinished checkpoints cover all but this many checkpoint intervals of the window. The
+     * primary orders no client requests in the last interval, which is reserved for the recovery from a divergence.
+     * That leaves the interval before it, which the throttle stretches until the disks catch up.
+     */
     private static final int RESERVED_INTERVALS = 2;
 
     /** A batch waits for this fraction of the oldest checkpoint's age, so the delay grows for as long as disks stall. */
@@ -77,7 +81,15 @@ final class WriteThrottle {
         return true;
     }
 
-    /** Keeps a faulty primary from filling every interval of the window (rule: outcome budget). */
+    /**
+     * Returns whether execution must wait for a stable checkpoint to free memory (rule: outcome budget).
+     *
+     * <p>A replica retains the outcomes of batches until a stable checkpoint covers them, and their budget applies to
+     * each checkpoint interval separately. A correct primary stops proposing while the log is full. A faulty one could
+     * continue, and make the replica retain one budget for every interval of the window. The replica therefore waits
+     * while it retains a whole budget from earlier intervals. It has already executed up to the checkpoint that frees
+     * them, so the wait cannot keep that checkpoint from becoming stable.
+     */
     private boolean retainsTooManyOutcomes() {
         long checkpoint = state.config.checkpointFrom(state.lastExecuted() + 1) - state.parameters.checkpointInterval();
         return state.log.logSize().isFull(0) && !state.statesDiffer() && state.outcomes.isFullUpTo(checkpoint);
@@ -91,7 +103,9 @@ final class WriteThrottle {
             return 0;
         }
         if (!state.isPrimary() && state.highestKnownStableSeq() >= checkpointStartTicks.firstKey()) {
-            // A quorum keeps up without this backup, which would only fall further behind.
+            // The oldest unfinished checkpoint is already stable at a quorum, so the cluster's window is advancing and
+            // only this backup is slow. Throttling it would not slow the primary, and it would only fall further
+            // behind.
             return 0;
         }
         long ageTicks = state.currentTick() - checkpointStartTicks.firstEntry().getValue();

@@ -9,18 +9,25 @@ import java.util.Map;
 import java.util.TreeMap;
 
 /**
- * Sends the decisions of overdue outcomes to the peers that have not voted for them (rule: overdue confirmation). A faulty
- * primary could otherwise leave correct replicas out of the agreement and withhold its own vote, so that every reply waits
- * until those replicas catch up. Not thread-safe.
+ * Sends a committed batch with its commit certificate to the peers whose votes for its outcome are overdue
+ * (rule: overdue confirmation). Not thread-safe.
+ *
+ * <p>A replica replies to clients only after a quorum has voted for the same outcome. A faulty primary can commit a
+ * batch while it leaves f correct replicas out of the agreement, and then withhold its own vote for the outcome. The
+ * remaining votes are short of a quorum, and the excluded replicas cannot vote because they lack the batch. Without
+ * this class, every reply would wait until they noticed the gap and caught up by themselves.
  */
 final class DecisionForwarder {
-    /** A confirmation is overdue after this fraction of a status interval, in addition to the distance between the sites. */
+    /**
+     * A confirmation is overdue after this fraction of a status interval, plus the network round trip to the peers if
+     * they are at distant sites.
+     */
     private static final int STATUS_INTERVAL_DIVISOR = 4;
 
     private final ReplicaState state;
     private final OutcomeVotes votes;
 
-    /** The tick at which each recent head of the chain was first seen. */
+    /** The tick at which each unconfirmed outcome was first seen as this replica's latest, by sequence number. */
     private final TreeMap<Long, Long> executedTicks = new TreeMap<>();
 
     private long forwardedSeq;
@@ -49,7 +56,11 @@ final class DecisionForwarder {
         }
     }
 
-    /** A signer of the decision has its batch, and a second copy of a large one would delay its vote further. */
+    /**
+     * Returns whether to send the decision to a peer. A peer that has voted for this outcome or a later one does not
+     * need it. A large batch is also not sent to a peer whose COMMIT is in the certificate. That peer already has the
+     * batch, and receiving a second copy would only delay its vote further.
+     */
     private boolean mayLack(int peer, Decision decision) {
         return votes.of(peer).ceilingKey(decision.certificate().seq()) == null
                 && !(state.isLargeMessage(LogSize.batchBytes(decision.batch()))

@@ -20,7 +20,15 @@ import java.util.Optional;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
-/** Votes for this replica's chain of outcomes, and confirms it once a quorum shares it. See spec/outcomes.md. Not thread-safe. */
+/**
+ * Votes for the outcomes that this replica computes, and confirms them once a quorum has voted for the same ones. See
+ * spec/outcomes.md. Not thread-safe.
+ *
+ * <p>A service with a bug may compute different results on different replicas, so a replica holds its replies until
+ * their outcomes are confirmed. The digest of each outcome covers that of the previous one. The outcomes thus form a
+ * <i>chain</i>, and a vote for the latest outcome, the <i>head</i>, also counts for all earlier ones. A quorum of
+ * matching votes is a <i>certificate</i>.
+ */
 public final class OutcomeConfirmer {
     private static final int RESENT_VOTES_MAX = 16;
 
@@ -37,7 +45,11 @@ public final class OutcomeConfirmer {
     /** The last outcome of the current chain whose certificate was passed to the journal. */
     private long certifiedSeq;
 
-    /** The last outcome that an earlier process left without a certificate, or 0 if a quorum has outvoted it. */
+    /**
+     * The sequence number of the last outcome that this replica computed before its restart, if the journal has no
+     * certificate for it, and otherwise 0. It also becomes 0 once a quorum has agreed on a different outcome at or
+     * after it. See {@link #awaitsRecoveredOutcomes}.
+     */
     private long recoveredSeq;
 
     private long confirmedSeqAtLastInterval;
@@ -65,7 +77,9 @@ public final class OutcomeConfirmer {
             certifiedSeq = Math.min(certifiedSeq, head.seq() - 1);
             tryCertify(head.seq(), out);
         }
-        // A replica without its journal may have computed a different outcome before (rule: outcome before vote).
+        // A rejoining replica does not vote (rule: outcome before vote). It has lost its journal, so it may already
+        // have voted for a different outcome of the same batch. With a second vote, two conflicting outcomes could both
+        // reach a quorum.
         if (!head.equals(votedHead) && head.seq() > 0 && !state.isRejoining() && !state.isTransferringState()) {
             votedHead = head;
             out.add(new Effect.JournalAndSend(new Promise.SendOutcome(
@@ -74,7 +88,9 @@ public final class OutcomeConfirmer {
     }
 
     public void onVote(int from, Signed<OutcomeVote> vote, Effects out) {
-        // Otherwise a faulty replica could replace a peer's vote with an older one.
+        // Accept a vote only from its signer. The vote that arrives last replaces the stored one, and a correct replica
+        // votes differently after it has fetched a state. A faulty replica could otherwise relay a peer's outdated vote
+        // to displace the current one, and so keep a certificate from forming.
         if (from != vote.statement().replica()) {
             state.countIgnored(IgnoreReason.UNEXPECTED_TYPE, vote.type());
             return;
@@ -83,7 +99,14 @@ public final class OutcomeConfirmer {
         tryCertify(vote.statement().seq(), out);
     }
 
-    /** A repair must find the certificate of every revealed outcome, even after a crash (rule: confirm before revealing). */
+    /**
+     * Writes a certificate to the journal if a quorum has voted for this replica's outcome at {@code seq}
+     * (rule: confirm before revealing).
+     *
+     * <p>The outcome counts as confirmed, and its replies are sent, only once that certificate is durable. A replica
+     * rejects a repair that drops an outcome for which its journal has a certificate. If it replied first and then
+     * crashed, it could lose the certificate and accept a repair that drops an acknowledged result.
+     */
     private void tryCertify(long seq, Effects out) {
         Digest own = state.outcomes.unconfirmed().get(seq);
         if (own != null && seq > certifiedSeq && !state.isRepairing()) {
@@ -133,7 +156,11 @@ public final class OutcomeConfirmer {
         return stalledIntervals >= TIMEOUT_INTERVALS && isStalled();
     }
 
-    /** The last vote lets peers confirm the whole chain, and the first ones show them the batch at which it diverges. */
+    /**
+     * Resends this replica's latest vote and its oldest ones since the last confirmation, in case they were lost. The
+     * latest vote covers the whole chain, so it is enough for a peer with the same outcomes. A peer with different
+     * outcomes needs the oldest votes to find the first batch at which the two replicas differ.
+     */
     private void resendVotes(Effects out) {
         NavigableMap<Long, Signed<OutcomeVote>> own = votes.of(state.self);
         Stream.concat(
@@ -148,7 +175,13 @@ public final class OutcomeConfirmer {
                 .forEach(vote -> out.add(new Effect.Broadcast(vote)));
     }
 
-    /** Returns the first batch for which no outcome has a quorum. An outvoted replica requests a checkpoint to fetch. */
+    /**
+     * Returns the votes for the first unconfirmed batch at which no outcome can reach a quorum any longer, or null.
+     *
+     * <p>If a quorum does agree on a batch that this replica could not certify, the replica has been outvoted and its
+     * own state is wrong. The cluster can continue, so neither that batch nor an earlier one counts as a divergence.
+     * The replica requests a checkpoint instead, so that it can fetch the quorum's state.
+     */
     private CheckpointVotes.@Nullable Divergence compareVotes() {
         CheckpointVotes.Divergence first = null;
         for (long seq :
@@ -165,13 +198,26 @@ public final class OutcomeConfirmer {
         return first;
     }
 
-    /** Returns whether the replica may have restarted during a divergence (rule: pause survives a restart). */
+    /**
+     * Returns whether the outcomes that were unconfirmed before a restart are still unconfirmed (rule: pause survives a
+     * restart).
+     *
+     * <p>The primary stops proposing when outcomes diverge, but a restart discards the votes that showed the
+     * divergence. A restarted primary would propose new batches before it had received those votes again. Replicas
+     * reject a repair that omits a batch for which they have voted, so the operators would have to prepare and approve
+     * a new repair. While this method returns true, the primary therefore proposes only null requests.
+     */
     public boolean awaitsRecoveredOutcomes() {
         return recoveredSeq > state.lowWaterMark()
                 && (state.lastExecuted() < recoveredSeq || state.outcomes.firstUnconfirmedSeq() <= recoveredSeq);
     }
 
-    /** Returns whether a new batch at {@code seq} could make a repair outdated (rule: backups pause too). */
+    /**
+     * Returns whether a backup must defer the PRE-PREPARE of a new batch at {@code seq}, because outcomes have diverged
+     * or may have (rule: backups pause too). A primary that has missed the diverged batch does not know that it should
+     * pause. If its next batch prepared, a repair that was already approved would omit that batch, and replicas would
+     * reject the repair.
+     */
     public boolean isPausedAt(long seq) {
         return (divergence != null || awaitsRecoveredOutcomes()) && seq > Math.max(recoveredSeq, state.lastExecuted());
     }

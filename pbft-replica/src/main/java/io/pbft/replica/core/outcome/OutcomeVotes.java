@@ -14,8 +14,9 @@ import java.util.TreeMap;
 import java.util.stream.Stream;
 
 /**
- * Stores each replica's OUTCOMEs for a bounded number of sequence numbers. A later vote replaces an earlier one, because a
- * replica continues a different chain after it has fetched a state. Not thread-safe.
+ * Stores each replica's OUTCOME votes for a bounded number of sequence numbers. A second vote for the same sequence
+ * number replaces the first, and is no sign of a fault. A correct replica whose outcome was outvoted fetches the
+ * quorum's state, and then votes for the quorum's outcomes. Not thread-safe.
  */
 final class OutcomeVotes {
     private final int perReplicaMax;

@@ -62,7 +62,8 @@ final class AdminExecutor {
         try {
             adminOperation = AdminOperation.decode(operation);
         } catch (MalformedMessage e) {
-            // The empty operation is the only malformed one that passes the verifier.
+            // The verifier rejects every undecodable operation except the empty one, which a client sends to check that
+            // its session is accepted. That operation changes nothing.
             return new AdminOutcome(Bytes.EMPTY, List.of());
         }
         proposals.advance(seq, timeMillis);
@@ -91,7 +92,9 @@ final class AdminExecutor {
             renewals.activatePruning();
         }
         if (forService != null) {
-            // Any other accepted operation was executed by the application.
+            // The application executes these operations, and admitToStateMachine has already passed this operation to
+            // it if it was valid at the start of the batch. Apart from the activation of pruning, the registry only
+            // reports the verdict.
             return result(forService);
         }
         if (operation instanceof AdminOperation.SubmitProposal submit) {
@@ -183,12 +186,22 @@ final class AdminExecutor {
                 .toList();
     }
 
-    /** A replica that joins under a charter need not know the threshold with which the cluster started. */
+    /**
+     * Returns the charter's threshold, or the number of administrators that must sign if there is no charter.
+     * Checkpoints contain this number, so it must be equal on all replicas. {@link #initialApprovals} is not safe to
+     * use under a charter, because a replica that joined later may not know the value with which the cluster started.
+     */
     int requiredApprovals() {
         return reconfiguration.charter().exists() ? reconfiguration.charter().threshold() : initialApprovals;
     }
 
-    /** An approval no longer counts once the expulsion of its organization is decided. */
+    /**
+     * Returns whether enough administrators or organizations have approved a repair.
+     *
+     * <p>The cluster may have stopped after it adopted a new charter, but before the era of that charter started. Only
+     * the organizations that are in both charters then count, so that an organization cannot approve a repair after its
+     * expulsion was decided. The lower of the two thresholds applies.
+     */
     boolean approvesRepair(List<Approval> approvals) {
         Charter charter = reconfiguration.charter();
         if (!charter.exists()) {
@@ -256,7 +269,9 @@ final class AdminExecutor {
     private void adoptPlan(long seq, Plan.Approved plan, Bytes operation) {
         reconfiguration.adoptPlan(seq, plan);
         if (plan.plan().charter().exists() && !reconfiguration.charter().exists()) {
-            // Every release that can decode a charter can prune.
+            // Pruning old renewals changes the replicated state, so it normally waits until administrators activate it.
+            // Otherwise, replicas of a release that does not prune would diverge. The first charter can activate it
+            // implicitly, because no such release can decode a plan with a charter.
             renewals.activatePruning();
         }
         history.append(operation);

@@ -53,8 +53,10 @@ final class AdminRules {
             return AdminResult.Verdict.KEY_IN_USE;
         }
         if (before != null && !next.active() && !before.key().equals(next.key())) {
-            // If a revocation changed the key, the key index would differ between a replica that executed it and a
-            // replica that loaded it from a checkpoint.
+            // The check for a used key above skips revocations, so a revocation could name the key of a different node.
+            // The index by key would then point to whichever node was indexed last. That is the revoked node on a
+            // replica that executed the change, but the node with the higher ID on a replica that loaded a checkpoint.
+            // The two replicas could then reach different verdicts.
             return AdminResult.Verdict.NOT_POSSIBLE;
         }
         // Client IDs are assigned consecutively, so that a listing of the clients has no gaps.
@@ -93,7 +95,8 @@ final class AdminRules {
         if (verdict != AdminResult.Verdict.DONE) {
             return verdict;
         }
-        // A former key may have been rotated because it leaked.
+        // A renewal must not give the replica a key that a client or administrator had earlier. That key may have been
+        // replaced because it leaked, and its thief could then vote as the replica.
         boolean reusesKey = approved.plan().replicas().stream()
                 .anyMatch(member -> member.id() == replica && registrations.isHistoricalKey(member.publicKey()));
         return reusesKey || hasRegisteredKey(approved.plan()) ? AdminResult.Verdict.KEY_IN_USE : verdict;
@@ -104,7 +107,10 @@ final class AdminRules {
         return plan.keys().stream().anyMatch(key -> registrations.ownerIdOf(key) != null);
     }
 
-    /** Decides whether an operation may access the application's state. Returns null for other kinds of operation. */
+    /**
+     * Checks an administrative operation that the application executes instead of the registry, such as the activation
+     * of a service version or a change of the settings. Returns null if the operation is not of that kind.
+     */
     AdminResult.@Nullable Verdict validateServiceOperation(AdminOperation operation, long timeMillis) {
         if (hasCharter() && needsNoApproval(operation)) {
             return AdminResult.Verdict.DONE;
@@ -147,7 +153,11 @@ final class AdminRules {
         return reconfiguration.latestCharter().exists();
     }
 
-    /** An operator may read a service's version, and delete the timers of a revoked client, which never fire anyway. */
+    /**
+     * Returns whether an organization's operator key may send this operation without a proposal. Two operations are
+     * harmless enough. An activation of version 0 is the query for a service's active version. Deleting the timers of a
+     * revoked client only frees space, because under a charter those timers never fire.
+     */
     private boolean needsNoApproval(AdminOperation operation) {
         if (operation instanceof AdminOperation.CancelTimers cancel) {
             return registrations

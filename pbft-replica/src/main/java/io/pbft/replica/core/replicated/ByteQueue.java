@@ -71,7 +71,6 @@ public final class ByteQueue {
         }
     }
 
-    /** Returns the allocated memory in bytes. */
     long allocatedBytes() {
         return (long) CHUNK_BYTES * (chunks.size() + spareChunks.size());
     }

@@ -30,7 +30,11 @@ final class ClientActions {
     private final ConfigurationHistory history;
     private final ReconfigurationState reconfiguration;
 
-    /** The quotas that the driver has yet to apply, by client ID. */
+    /**
+     * The quotas that proposals have set but that are not in effect yet, by client ID. The driver enforces and stores
+     * quotas, but it has already finished a batch when the registry executes that batch's proposals. A quota therefore
+     * waits here until a later batch passes it to the driver. See {@link #drainQuotaChanges}.
+     */
     private final StoredNumbers pendingQuotas = new StoredNumbers(SystemEntry.PENDING_QUOTA);
 
     private final Grants grants = new Grants();
@@ -142,7 +146,12 @@ final class ClientActions {
         return Verdict.DONE;
     }
 
-    /** A client that the grant no longer covers is revoked instead of restricted, because its timers retain its permissions. */
+    /**
+     * Sets or withdraws a grant, and revokes those of its clients that it no longer covers. Otherwise, an organization
+     * could add clients just before its grant shrinks, and keep their wider permissions. Reducing such a client's
+     * permissions would not be enough, because its timers would still fire with the permissions that it had when it set
+     * them.
+     */
     private void applyToGrant(Action action, long expiresMillis) {
         if (action instanceof Action.SetGrant set) {
             GrantStatus status = grants.set(set.grant());

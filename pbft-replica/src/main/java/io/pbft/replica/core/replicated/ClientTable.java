@@ -59,10 +59,16 @@ public final class ClientTable {
     /** A client's other sessions are evicted if its cached replies would exceed this many session windows. */
     public static final int CACHED_WINDOWS_MAX = 2;
 
-    /** A client opens a new session after it has had no outstanding request for this long. */
+    /**
+     * The idle time after which a request of the same client may evict a session under memory pressure. A process that
+     * has had no outstanding request for this long opens a new session anyway, so it does not miss the old one.
+     */
     static final long SESSION_IDLE_MILLIS = 1_000;
 
-    /** No client takes this long to collect an available result. */
+    /**
+     * The idle time after which a session may be evicted even if its process might be waiting for a reply. It is much
+     * longer than a client needs to collect a result that is available.
+     */
     static final long SESSION_LONG_IDLE_MILLIS = 60_000;
 
     /** The cached reply to an executed operation. */
@@ -80,7 +86,10 @@ public final class ClientTable {
         long lastUsedSeq;
         long lastUsedMillis;
 
-        /** The highest deferred number, or 0 once a deferred request has been ordered again. */
+        /**
+         * The highest operation number of this session that was deferred to a later batch. It is 0 if there is none,
+         * and returns to 0 as soon as a deferred request is ordered again. See {@link DeferredOperations}.
+         */
         long deferredUpTo;
 
         /** No executed or running operation has a higher number, so a new one is recognized without a search. */
@@ -189,7 +198,15 @@ public final class ClientTable {
                 || isSettled(request.client(), request.epoch(), request.firstNumber(), request.lastNumber());
     }
 
-    /** A probe has done its work once its session exists (rule: settled probes). */
+    /**
+     * Returns whether the request is a probe that needs no further ordering (rule: settled probes).
+     *
+     * <p>A client process starts with a <i>probe</i> to learn whether the replicas accept its session. The probe's
+     * operation number is beyond the window, so it opens the session and is then rejected. It leaves no cached reply,
+     * so the usual check would never consider it settled. Backups extend their deadlines when the primary orders an
+     * unsettled request. A faulty primary could therefore replay old probes to delay the client's writes without being
+     * replaced.
+     */
     private boolean isSettledProbe(Request request) {
         return settlesProbes && request.isProbe() && findSession(request.client(), request.epoch()) != null;
     }
@@ -251,7 +268,12 @@ public final class ClientTable {
         return session == null ? null : session.replies.get(number);
     }
 
-    /** Returns the reply to the last execution of a probe, or null if that is unfinished or the session is in use. */
+    /**
+     * Rebuilds the reply to a probe for a client that has not received it. Rejections are not cached, but the session
+     * records the sequence number and time of its last request, which is the probe until the client sends operations.
+     * Returns null if there is no such session, if the probe's batch is still executing, or if the client has used the
+     * session since.
+     */
     public @Nullable CachedReply probeReply(Request probe, long lastExecuted) {
         Session session = findSession(probe.client(), probe.epoch());
         if (session == null
@@ -342,11 +364,19 @@ public final class ClientTable {
             }
             rejected.add(new PlannedOperation(request, number, request.operation(i), outcome));
         }
-        // A new reply to a probe would supersede that of probeReply at the client, and could not be sent again.
+        // A repeated probe gets no new reply. The reply would name this batch, and the client would let it replace the
+        // same replica's earlier reply. The session does not record this batch, so probeReply could only resend the
+        // earlier reply. If some of the new replies were lost, the client might never have f + 1 that match.
         return isSettledProbe(request) ? List.of() : rejected;
     }
 
-    /** The client's clock may be ahead by the skew, and a Byzantine primary may hold the agreed time back by the same amount. */
+    /**
+     * Returns whether the timestamp in an epoch is too far ahead to open a session. Evicting such a session would raise
+     * the epoch floor into the future, and the client could open no session with the correct time until then.
+     *
+     * <p>The tolerance is twice the clock skew. A correct client's clock may be ahead by one skew, while a Byzantine
+     * primary holds the agreed time back by another.
+     */
     private boolean isInFuture(long epoch, long timeMillis) {
         return epoch >>> EPOCH_RANDOM_BITS > timeMillis + 2L * executionParameters.clockSkewMillis();
     }
@@ -368,7 +398,10 @@ public final class ClientTable {
         if (sessions.byEpoch.size() >= executionParameters.sessionsPerClient()) {
             OptionalLong oldest = leastRecentlyUsed(sessions, session -> true);
             if (oldest.isEmpty() || oldest.getAsLong() > epoch) {
-                // The rejection must be permanent, because the client may resubmit the operation in a new session.
+                // No session can be evicted, because each is running an operation or the least recently used session is
+                // newer than the requested one. The client may react to the rejection by resubmitting its operations in
+                // a new session. If a replay of this request could open the session later, they would run twice.
+                // Raising the floor prevents that.
                 raiseEpochFloor(request.client(), sessions, epoch);
                 return Outcome.SESSION_EXPIRED;
             }
@@ -510,8 +543,9 @@ public final class ClientTable {
     }
 
     /**
-     * Returns the entries changed since the last checkpoint without evicting any session. This makes it safe for an
-     * extra checkpoint, which some replicas may not take.
+     * Returns the entries changed since the last checkpoint without evicting any session. An extra checkpoint, which is
+     * one between the regular checkpoints, must use this method. Only some replicas may take it, so an eviction would
+     * make their client tables differ from those of their peers.
      */
     public Map<Bytes, Optional<Bytes>> drainChanges() {
         TreeMap<Bytes, Optional<Bytes>> changes = new TreeMap<>();
@@ -566,7 +600,7 @@ public final class ClientTable {
         evictedSessions.clear();
         clientsWithRaisedFloor.clear();
         for (StateView.Entry entry : entries) {
-            // The prefixes of this table have one byte.
+            // Skip the first byte of the key, which identifies the kind of entry.
             ByteBuffer key = entry.key().asReadOnlyBuffer().position(1);
             ByteBuffer value = entry.value().asReadOnlyBuffer();
             if (SystemEntry.EPOCH_FLOOR.matches(entry.key())) {
@@ -670,7 +704,6 @@ public final class ClientTable {
         return count;
     }
 
-    /** Returns the number of sessions of all clients. */
     int sessionCount() {
         int count = 0;
         for (ClientSessions sessions : clients.values()) {

@@ -19,7 +19,11 @@ import java.util.TreeSet;
 import java.util.function.ObjLongConsumer;
 import org.jspecify.annotations.Nullable;
 
-/** Numbers the configurations, and stores the signed change or plan that created each of them. Not thread-safe. */
+/**
+ * Records the history of administrative changes. Each change of a registration and each signed plan creates a new
+ * <i>configuration</i> with the next number. This class stores the operation that created each configuration. Not
+ * thread-safe.
+ */
 final class ConfigurationHistory {
 
     private final TreeMap<Long, Bytes> operationByConfiguration = new TreeMap<>();
@@ -37,7 +41,6 @@ final class ConfigurationHistory {
         currentNumber = GenesisRegistry.FIRST_CONFIGURATION_NUMBER;
     }
 
-    /** Returns the number of the current configuration. */
     long currentNumber() {
         return currentNumber;
     }
@@ -101,9 +104,12 @@ final class ConfigurationHistory {
     }
 
     /**
-     * Returns whether this signed plan was already executed. A waiting plan that was replaced still names the next era.
-     * If it could be replayed, a single administrator could bring back a replica that the administrators jointly
-     * removed.
+     * Returns whether this signed plan was already executed.
+     *
+     * <p>Checking a plan's era does not prevent every replay. Suppose that a plan is waiting for a new replica, and the
+     * administrators replace it with a plan without that replica. No era has ended, so the first plan still names the
+     * next era, and its signatures are still valid. A single administrator could submit it again and bring back the
+     * replica that the administrators had jointly removed.
      */
     boolean wasExecuted(Plan plan) {
         for (Bytes recorded : operationByConfiguration.descendingMap().values()) {

@@ -23,8 +23,13 @@ public final class DeferredOperations {
     }
 
     /**
-     * Defers a request that would overtake deferred operations of its session, because it was already in flight. The request
-     * runs when it is ordered again, so it never depends on a request that might not return (rule: batch budget).
+     * Defers a whole request if it would overtake deferred operations of its session, and returns whether it did
+     * (rule: batch budget).
+     *
+     * <p>Suppose that a batch defers operation 5 while the request with operation 6 is already being ordered. Operation
+     * 6 would then run first, so it is deferred too. A correct primary proposes both again in order. The first deferred
+     * request that returns ends the wait for the whole session, even if it is the one with operation 6. Otherwise, the
+     * session would be blocked forever if operation 5 were never ordered again.
      */
     public boolean tryDeferBehindEarlier(Request request) {
         Session session = table.findSession(request.client(), request.epoch());
@@ -36,7 +41,11 @@ public final class DeferredOperations {
         return session.deferredUpTo != 0;
     }
 
-    /** Returns whether a client has deferred operations, in which case any of its sessions may be waiting for a turn. */
+    /**
+     * Returns whether any of a client's sessions has deferred operations. The client's other sessions then queue behind
+     * them, so a session can look idle although its process is waiting for a reply. The caller must not evict such a
+     * session after the short idle time.
+     */
     static boolean mayWait(Collection<Session> sessions) {
         return sessions.stream().anyMatch(session -> session.deferredUpTo != 0);
     }

@@ -161,7 +161,6 @@ public final class EventLog {
                 openBatch.size() - before);
     }
 
-    /** Closes the current batch. */
     private void closeBatch() {
         if (openBatchEventCount == 0) {
             return;

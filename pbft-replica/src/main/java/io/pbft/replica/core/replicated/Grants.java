@@ -22,9 +22,13 @@ import org.jspecify.annotations.Nullable;
 /**
  * Stores the organizations' grants. Not thread-safe.
  *
+ * <p>All clients that are added under a grant share one storage quota, which is stored as the quota of the first of
+ * them. A client keeps its "OC" entry after its revocation. A guest that it owns may still be running, and that guest's
+ * writes must still count towards the shared quota.
+ *
  * <pre>
  * "OG" | organization -&gt; a {@link GrantStatus}
- * "OC" | client (8)   -&gt; the client whose quota it shares (8), also after a revocation, because guests charge their owner
+ * "OC" | client (8)   -&gt; the client whose quota it shares (8)
  * </pre>
  */
 final class Grants {

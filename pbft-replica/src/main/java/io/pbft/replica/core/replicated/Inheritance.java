@@ -27,7 +27,9 @@ import java.util.TreeMap;
  * Derives the system entries with which a successor starts from those in a backup. An organization that does not
  * continue is treated as expelled. {@link SystemEntry} declares which entries are copied, derived or dropped.
  *
- * <p>A genesis names the resulting root and auditors derive it again, so the result for a given backup must never change.
+ * <p>The result for a given backup must never change between releases. The successor's genesis contains the root digest
+ * of its initial state, and auditors check that digest by repeating this derivation. A different result would make them
+ * reject a valid successor.
  */
 public final class Inheritance {
     private final Map<Bytes, Optional<Bytes>> entries = new TreeMap<>();
@@ -38,13 +40,15 @@ public final class Inheritance {
     /**
      * Checks the founders and derives the entries.
      *
-     * @param cluster a configuration of the old cluster. Only its ID is trusted, which authenticates a genesis
+     * @param cluster a configuration of the old cluster, of which the caller must have verified only the ID. Its
+     *     charter is used only if the backup contains no plan. It must then be the genesis, which the ID authenticates
      * @param system the certified system entries of the backup
      * @throws IllegalArgumentException if these founders may not continue the cluster
      */
     public Inheritance(ClusterConfig cluster, List<StateView.Entry> system, EraConfig founders) {
         SystemEntry.requireKnown(system);
-        // An adopted plan counts before its era starts, because an expelled organization must not approve anything.
+        // Use the last adopted plan even if its era had not started when the backup was taken. If that plan expels an
+        // organization, the previous charter would still count it towards the threshold for founding a successor.
         Optional<EraConfig> adopted = ReconfigurationState.storedPlans(system, 1).stream()
                 .map(plan -> EraConfig.of(plan.plan()))
                 .max(Comparator.comparingLong(EraConfig::era));
@@ -78,7 +82,9 @@ public final class Inheritance {
                 entries.put(entry.key(), Optional.of(entry.value()));
             }
         }
-        // The migration of the etcd service rewrites entries, so the successor measures its state again.
+        // Discard the recorded size of the state. Founding a successor also migrates the entries of the etcd service,
+        // and that migration does not update the size. If there is a size limit, the successor measures its state
+        // again.
         entries.put(StoredSettings.KEY, Optional.of(settings.withoutSize().encode()));
     }
 
@@ -91,7 +97,10 @@ public final class Inheritance {
         };
     }
 
-    /** The empty name stands for the consortium as a whole. */
+    /**
+     * Returns whether the successor keeps a client or entry of this owner. The empty name means that no single
+     * organization owns it, as for the default ledger budget, so it is always kept.
+     */
     private boolean stays(String owner) {
         return owner.isEmpty() || continuing.contains(owner);
     }

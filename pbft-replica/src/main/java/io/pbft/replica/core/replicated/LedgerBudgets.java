@@ -16,8 +16,12 @@ import java.util.stream.Stream;
 
 /**
  * Stores the {@link LedgerBudget}s and their usage (rule: ledger budget). The clients of an organization share one
- * <i>account</i>, as do all clients without an owner. Each administrative key has its own, so that the replacement of a stolen
- * key starts without usage.
+ * <i>account</i>, as do all clients without an owner. Administrative requests are charged to an account of the key that
+ * signed them. If a thief exhausts the budget of a stolen key, the key that replaces it can therefore still be used.
+ *
+ * <p>An account is a leaky bucket that drains one budget per day. Its usage is stored as the time at which it will be
+ * empty, so the entry changes only when a request is charged. The budget is exhausted while that time is at least a day
+ * away.
  *
  * <pre>
  * 'U' | organization -&gt; the budget in bytes per day (8). The empty name has the default
@@ -53,7 +57,11 @@ public final class LedgerBudgets {
         return usedMicros(accountOf(client, key), timeMillis) >= DAY_MICROS;
     }
 
-    /** Adds a request to its account, which may thereby exceed its budget. Even the largest request is thus admitted in time. */
+    /**
+     * Charges a request to its account in full, even if that exceeds the budget. A request is admitted whenever any
+     * budget is left, and the excess delays the following requests. If a request had to fit, a request larger than a
+     * day's budget could never execute.
+     */
     public void charge(int client, PublicKey key, int bytes, long timeMillis) {
         Account account = accountOf(client, key);
         if (account.bytesPerDay > 0) {
@@ -94,7 +102,10 @@ public final class LedgerBudgets {
         }
     }
 
-    /** Removes the entries of organizations that leave or join with the next charter, so that a namesake inherits nothing. */
+    /**
+     * Removes the budget and usage of each organization that leaves or joins with the next charter. Entries are stored
+     * by name, so a new organization would otherwise inherit those of an expelled one with the same name.
+     */
     void onCharterAdopted(Charter next) {
         Charter current = reconfiguration.charter();
         Stream.concat(current.organizations().stream(), next.organizations().stream())

@@ -13,6 +13,10 @@ import java.util.TreeMap;
 /**
  * Stores the identities that proposals have restored (rule: agreed organizations). Not thread-safe.
  *
+ * <p>If {@code west} is expelled and that name is admitted again, services see the newcomer as {@code west.2}, so it
+ * does not own the data of its predecessor. The number is the identity's <i>generation</i>. If the same organization
+ * has in fact returned, a proposal can restore its earlier identity.
+ *
  * <pre>
  * 'OI' | name  -&gt;  the generation of that member's identity (8)
  * </pre>
@@ -36,7 +40,10 @@ final class MemberIdentities {
         this.active = active;
     }
 
-    /** Returns a local number that increases with each restoration, which has no configuration number. */
+    /**
+     * Returns the number of restorations that this object has applied, which is not part of the replicated state.
+     * {@link OwnershipCache} needs it to notice a restoration, because the configuration number does not change.
+     */
     long restorationCount() {
         return restorationCount;
     }
@@ -58,7 +65,10 @@ final class MemberIdentities {
         }
     }
 
-    /** Removes the entries of expelled members, so that a namesake needs its own vote. */
+    /**
+     * Removes the entries of expelled members. Otherwise, the next organization that is admitted under the same name
+     * would receive the restored identity, and the data that belongs to it, without a vote.
+     */
     void onCharterAdopted(Charter next) {
         List.copyOf(restored.entries().keySet()).stream()
                 .filter(name -> next.organization(name.toUtf8()).isEmpty())

@@ -12,9 +12,13 @@ import java.util.TreeMap;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Derives the {@link Ownership} that services see from the registry, once per configuration (rule: agreed
- * organizations). It uses the charter of an adopted plan before that plan's era starts, so the result depends only on the
- * state at a sequence number, and an organization disappears in the same batch as its clients. Not thread-safe.
+ * Caches the {@link Ownership}, which lists the organizations and their clients for services (rule: agreed
+ * organizations). Not thread-safe.
+ *
+ * <p>The charter of a plan is used as soon as the plan is adopted, before its era starts. The result then depends only
+ * on the replicated state at a sequence number, and not on whether this replica has entered the next era yet. The
+ * adoption also revokes the clients of an expelled organization, so services see the organization and its clients
+ * disappear in the same batch.
  */
 final class OwnershipCache {
     private final Registrations registrations;

@@ -11,10 +11,13 @@ import java.util.function.LongFunction;
 /**
  * Restores the approvals in a replica's transition proofs from the replicated state (rule: adopted approvals).
  *
- * <p>The boundary certificate covers a plan but not its approvals, so a faulty peer can alter them in a LINK. A lagging
- * replica cannot reject that LINK, because it may not know the administrators' current keys. Clients do verify the
- * approvals. The state contains each plan with the approvals that execution accepted, and the replica needs that state
- * before it can serve clients.
+ * <p>The CHECKPOINTs in a transition proof cover the plan, but not the signatures that approve it. A faulty peer can
+ * therefore alter those approvals when it sends the proof to a lagging replica. That replica cannot detect the change,
+ * because it may not know the administrators' current keys, so it stores the proof. Clients do verify the approvals,
+ * and would reject the proof when the replica passes it on.
+ *
+ * <p>The state contains each plan with the approvals that execution accepted. A replica serves clients only once it has
+ * that state, so it can correct its proofs in time.
  */
 public final class ProofCorrection {
     private ProofCorrection() {}

@@ -63,7 +63,10 @@ final class ProposalExecutor {
         if (timeMillis > proposal.expiresMillis()) {
             return Verdict.TOO_LATE;
         }
-        // An expelled organization must not approve anything between the decision and the start of the next era.
+        // The approvals were checked against the charter of this era, which stays in place until the era ends. Reject
+        // them if the next charter is already decided, or if a plan is only waiting to be adopted. Otherwise, an
+        // organization could still approve proposals between the decision to expel it and the start of the next era. A
+        // proposal that was dropped while it waited cannot be submitted again either.
         boolean isReplaced = wasDropped
                 || !reconfiguration.latestCharter().equals(reconfiguration.charter())
                 || reconfiguration.readyPlan().isPresent();
@@ -146,8 +149,12 @@ final class ProposalExecutor {
     }
 
     /**
-     * Drops the waiting proposal if it has expired, or adopts it if its learners are ready and no renewal has scheduled a
-     * boundary. This runs before every administrative operation, so no further renewal can precede the proposal.
+     * Drops the waiting proposal if it has expired, or adopts it if its learners are ready and no other plan is
+     * adopted.
+     *
+     * <p>An era can adopt only one plan, so a proposal must wait for the next era if a key renewal came first. This
+     * method runs before and after every administrative operation. In the next era, the proposal is therefore adopted
+     * before any further renewal executes, and a series of renewals cannot postpone it forever.
      */
     void advance(long seq, long timeMillis) {
         Proposal.Approved waiting = reconfiguration.waitingProposal().orElse(null);
@@ -176,7 +183,8 @@ final class ProposalExecutor {
         try {
             return new Plan.Approved(reconfiguration.eraConfig().apply(approved, timeMillis), List.of());
         } catch (IllegalArgumentException e) {
-            // The submitter runs the same function to learn the reason.
+            // The proposal does not apply to this era's configuration. The verdict carries no reason, because the
+            // submitter can call EraConfig.apply itself to get this exception.
             return null;
         }
     }

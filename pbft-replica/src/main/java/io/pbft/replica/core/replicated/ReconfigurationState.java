@@ -50,8 +50,9 @@ import org.jspecify.annotations.Nullable;
  * therefore waits until each of them has reported that it has the state. Until then they are learners, which can copy
  * the state but count toward no quorum.
  *
- * <p><b>Proposals.</b> The plan of an accepted proposal waits in the same way, even if it adds no replica. It survives
- * renewals, so {@link ProposalExecutor} derives it again before it adopts it.
+ * <p><b>Proposals.</b> The plan of an accepted proposal waits in the same way, even if it adds no replica. Key renewals
+ * may start new eras in the meantime, so the waiting plan can have an outdated era and outdated replica keys.
+ * {@link ProposalExecutor} therefore derives the plan from the proposal again before it adopts it.
  *
  * <p>Not thread-safe.
  */
@@ -89,7 +90,10 @@ public final class ReconfigurationState {
     /** The keys of the cluster's initial replicas. Replicas that join later read them from the state. */
     private List<PublicKey> initialReplicaKeys;
 
-    /** The keys of the founding organizations, because no plan describes era 0. */
+    /**
+     * The reserved keys that appear in no stored plan. These are the keys of the founding organizations, because era 0
+     * has no plan, and in a successor also the keys that its predecessors used.
+     */
     private final StoredNumbers founderKeys = new StoredNumbers(SystemEntry.RESERVED_KEY);
 
     private final StoredNumbers inheritedExpulsions = new StoredNumbers(SystemEntry.INHERITED_EXPULSIONS);
@@ -146,7 +150,8 @@ public final class ReconfigurationState {
         if (plan.era() != era() + 1) {
             return AdminResult.Verdict.OUTDATED;
         }
-        // The history would no longer be complete (rule: ledger stays enabled).
+        // Batches that executed without the ledger would be missing from it, so auditors could no longer verify the
+        // whole history (rule: ledger stays enabled).
         if (config.parameters().hasLedger() && !plan.parameters().hasLedger()) {
             return AdminResult.Verdict.NOT_POSSIBLE;
         }
@@ -177,7 +182,10 @@ public final class ReconfigurationState {
         return next == null ? charter() : next.plan().charter();
     }
 
-    /** Returns how often each name was expelled. The state retains the plans of all proposals. */
+    /**
+     * Returns how often each organization's name was expelled, in this cluster and in its predecessors. Counting the
+     * stored plans is enough, because only renewals are ever pruned, and a renewal expels no organization.
+     */
     Map<String, Integer> expulsionCounts() {
         TreeMap<String, Integer> counts = new TreeMap<>();
         inheritedExpulsions.entries().forEach((name, count) -> counts.put(name.toUtf8(), count.intValue()));
@@ -220,8 +228,9 @@ public final class ReconfigurationState {
         if (current == null || agent == null || agent.replica() != replica) {
             return AdminResult.Verdict.NOT_APPROVED;
         }
-        // A renewal drops a waiting plan unless it is a proposal, and only administrators may cancel a membership
-        // change.
+        // Adopting a renewal discards the administrators' plan that is waiting for its learners. A recovery key must
+        // not be able to cancel a membership change, so the renewal is rejected while such a plan waits. The plan of a
+        // proposal is not discarded, so it does not block the renewal.
         boolean dropsNothing = waitingPlan == null || waitingProposal().isPresent();
         AdminResult.Verdict verdict = dropsNothing ? validatePlan(plan) : AdminResult.Verdict.BOUNDARY_PENDING;
         if (verdict != AdminResult.Verdict.DONE) {
@@ -238,7 +247,8 @@ public final class ReconfigurationState {
         if (Math.min(timeMillis, renewedMillis) < recoveryPolicy().nextRenewalMillis(agent)) {
             return AdminResult.Verdict.NOT_POSSIBLE;
         }
-        // An attacker may have any earlier key.
+        // The new key must be unused. A renewal is meant to lock out an attacker who has stolen an earlier key, and
+        // returning to such a key would let the attacker back in.
         return keyOf(approved, replica).filter(this::isKeyReserved).isPresent()
                 ? AdminResult.Verdict.KEY_IN_USE
                 : AdminResult.Verdict.DONE;
@@ -304,8 +314,12 @@ public final class ReconfigurationState {
     }
 
     /**
-     * Records that a learner has the state. The report is rejected in a batch that changes the learners, because it may
-     * come from a replaced learner. A current learner repeats its report.
+     * Records that a learner has the state.
+     *
+     * <p>The report is rejected if an earlier operation of the same batch set the waiting plan. Its signature was
+     * checked at the start of the batch, so it may come from a learner whose ID now belongs to a different key.
+     * Accepting it could adopt the plan although the new learner has no state. A learner that is still current repeats
+     * its report.
      */
     public AdminResult.Verdict markLearnerReady(long seq, int replica) {
         WaitingPlan waiting = waitingPlan;

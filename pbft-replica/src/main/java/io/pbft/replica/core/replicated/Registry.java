@@ -35,10 +35,11 @@ import org.jspecify.annotations.Nullable;
  * Stores the clients and administrators with their keys and permissions. The registry is part of the replicated state
  * and only execution changes it, so all replicas execute a sequence number with the same registrations.
  *
- * <p><b>Key checks.</b> Replicas are at different sequence numbers, so a replica must not reject a proposal based on
- * its registry. Instead, a batch carries a key for each request, and the signature is verified against that key.
- * Execution then checks that the key is the client's current key. If it is not, the request is skipped as if it had
- * never been ordered. A change takes effect with the next batch.
+ * <p><b>Key checks.</b> A replica must not reject a PRE-PREPARE based on its registry. Replicas have executed up to
+ * different sequence numbers, so a backup that has not reached a key change yet would reject a correct primary's batch.
+ * Instead, a batch carries a key for each request, and the signature is verified against that key. Execution then
+ * checks that the key is the client's current key. If it is not, the request is skipped as if it had never been
+ * ordered. A change takes effect with the next batch.
  *
  * <p>A cluster without administrators has no registry and reads its clients from {@code cluster.json}.
  *
@@ -148,7 +149,6 @@ public final class Registry {
         return hasAdministrators() && executor.approvesRepair(repair.approvals());
     }
 
-    /** Returns the number of active clients. */
     public int activeClientCount() {
         return registrations.activeClientCount();
     }
@@ -255,8 +255,9 @@ public final class Registry {
      */
     public boolean isSignedWithCurrentKey(long seq, Batch batch, int index) {
         if (!isActiveAt(seq)) {
-            // A batch without keys was verified against the configured keys. Keys in the batch would have bypassed
-            // them.
+            // Without an active registry, a correct primary attaches no keys, and signatures are verified against the
+            // keys in cluster.json. If the batch does carry keys, the signatures were verified against those instead. A
+            // faulty primary could then forge any client's request by signing it with its own key.
             return batch.keys().isEmpty();
         }
         int client = batch.requests().get(index).statement().client();
@@ -314,7 +315,10 @@ public final class Registry {
         return jarChanges(request).anyMatch(change -> executor.isApprovedJarChange(seq, change, timeMillis));
     }
 
-    /** Returns the administrative operations that apply the quotas of earlier proposals, for the start of a batch. */
+    /**
+     * Removes the quotas that earlier proposals have set, and returns them as operations. The caller must pass these to
+     * the driver, which stores quotas, as the first calls of a batch.
+     */
     public List<Bytes> drainQuotaChanges() {
         return clients.drainQuotaChanges();
     }
@@ -323,7 +327,10 @@ public final class Registry {
         return clients.ledgerBudgets;
     }
 
-    /** Returns whether a batch with this time would defer the client's requests. */
+    /**
+     * Returns whether the client's ledger budget is used up at this time. A batch then skips the client's requests
+     * without a reply, and they can be ordered again once the budget has refilled.
+     */
     public boolean isLedgerBudgetExhausted(int client, long timeMillis) {
         PublicKey key = clients.ledgerBudgets.isActive() ? activeKey(client) : null;
         return key != null && clients.ledgerBudgets.isExhausted(client, key, timeMillis);

@@ -12,10 +12,12 @@ import java.util.TreeMap;
 
 /**
  * Decides which renewals to remove from the replicated state. Every era change loads all stored plans, and proactive
- * recovery adds plans forever, so only the latest renewals are retained. Plans that administrators signed are never removed.
+ * recovery adds plans forever, so only the latest renewals are retained. Plans that administrators signed are never
+ * removed.
  *
- * <p>The rules that read earlier plans need only the latest two renewals. The exception is the check for a reused key,
- * which a correct agent never fails, and which a faulty agent can pass with a new key that it shares with the attacker.
+ * <p>Removing a renewal weakens only one rule, because all other rules need at most the latest two renewals. The check
+ * that a new key is unused no longer covers the keys of a removed plan. That gives an attacker nothing. A correct
+ * recovery agent always generates a fresh key, and a faulty agent could just as well generate a fresh key and leak it.
  *
  * <pre>
  * 'K' -&gt; 1, if administrators have activated pruning in a cluster that was created before release 0.4.0
@@ -47,7 +49,11 @@ final class RenewalHistory {
         pruningEnabled = true;
     }
 
-    /** Records an adopted plan if it is a renewal. A recovery key can never be an administrator's key. */
+    /**
+     * Records an adopted plan if it is a renewal, which means that a recovery key signed it. A key cannot be both a
+     * recovery key and an administrator's key, so a plan of the administrators is never mistaken for a renewal and
+     * removed.
+     */
     void addIfRenewal(long number, Plan.Approved approved) {
         if (KeyRenewal.signingAgent(approved.plan().recovery(), approved).isPresent()) {
             eraByConfiguration.put(number, approved.plan().era());

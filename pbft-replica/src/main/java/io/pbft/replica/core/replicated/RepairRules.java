@@ -25,7 +25,14 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.TreeMap;
 
-/** The individual rules for accepting and executing a repair. See spec/repair.md for the argument. */
+/**
+ * The individual rules for accepting and executing a repair. See spec/repair.md for the argument.
+ *
+ * <p>A repair starts from a stable checkpoint, its <i>base</i>. After a divergence, it may first replace the state with
+ * that of one replica, the <i>kept state</i>. It executes the listed batches up to the first dropped batch, and
+ * then null requests up to its <i>end</i>, {@link Repair#resumeSeq}. The cluster resumes once a quorum has signed a
+ * CHECKPOINT for the state at the end.
+ */
 public final class RepairRules {
     /** The reason why a repair has no effect if its signers lack the authority. */
     public static final String NOT_APPROVED =
@@ -38,7 +45,12 @@ public final class RepairRules {
         return loadRegistry(config, system).isApproved(approved);
     }
 
-    /** Peers rely on a replica to abstain up to the end of an announced repair, and to sign no other state there. */
+    /**
+     * Checks that {@code repair} may replace the repair that this replica has already accepted, which requires that it
+     * ends later. The replica may have announced the accepted repair. Its peers then rely on it to cast no votes up to
+     * the end of that repair, and to sign no other state there. A repair that ends earlier would let it vote again too
+     * soon, and a repair with the same end would have it sign a different state.
+     */
     public static Optional<String> replacementProblem(Repair repair, Repair accepted) {
         return repair.resumeSeq() > accepted.resumeSeq() || repair.equals(accepted)
                 ? Optional.empty()
@@ -46,10 +58,20 @@ public final class RepairRules {
                         + ". Prepare it again on this replica");
     }
 
-    /** Returns whether a replica with this journal signs the repaired state only after every member has accepted the repair. */
+    /**
+     * Returns whether a replica with this journal must wait until every member has accepted the repair before it signs
+     * the repaired state.
+     *
+     * <p>That is necessary if the repair discards an outcome that this replica has computed. Any one member may have
+     * collected a quorum of votes for that outcome and replied to a client, and its peers cannot detect that. Only that
+     * member would reject the repair, so a quorum without it could lose an acknowledged result. The approvers can waive
+     * the wait by permitting a loss.
+     */
     public static boolean needsEveryMember(
             Repair repair, OutcomeHistory own, List<Checkpoint> signed, Era era, ProtocolParameters parameters) {
-        // An earlier repair may have executed a batch that never committed, and a peer may know that its end is stable.
+        // A repair also discards an outcome if it lists a different batch at that sequence number. This can happen
+        // after an earlier repair executed a batch that had prepared but never committed. If this replica signed the
+        // end of that repair, a peer may have seen that checkpoint become stable and revealed the batch's results.
         boolean hasSignedEarlierRepair = signed.stream()
                 .mapToLong(Checkpoint::seq)
                 .anyMatch(seq -> seq > repair.baseSeq() && seq < repair.resumeSeq() && mayEndAt(seq, era, parameters));
@@ -60,10 +82,16 @@ public final class RepairRules {
                 && (repair.dropsOutcome(own.lastComputedSeq()) || (hasSignedEarlierRepair && exchangesBatch));
     }
 
-    /** Returns the first outcome from which a replica has held all its replies, or {@link Long#MAX_VALUE}. */
+    /**
+     * Returns the sequence number of the first journaled outcome that the replica has not confirmed, or
+     * {@link Long#MAX_VALUE} if there is none. The replica has held back its replies to that batch and to all later
+     * ones.
+     */
     public static long firstHeldSeq(
             OutcomeHistory own, long stableSeq, List<Checkpoint> signed, Era era, ProtocolParameters parameters) {
-        // A fetched state is confirmed without a certificate. It is stable, or regular and signed by the replica.
+        // The journal has no certificate for the outcomes in a state that the replica fetched, but they count as
+        // confirmed too. Such a state is either a stable checkpoint, or a regular checkpoint that the replica then
+        // signed. Other signed checkpoints prove nothing, because they may be the end of a repair that failed.
         long confirmed = signed.stream()
                 .mapToLong(Checkpoint::seq)
                 .filter(seq -> !mayEndAt(seq, era, parameters))
@@ -107,12 +135,24 @@ public final class RepairRules {
                 .findFirst();
     }
 
-    /** Replicas copy and sign a regular checkpoint that only f + 1 peers have signed, so no repair may end at one. */
+    /**
+     * Returns whether a repair may end at {@code seq}, which is true unless a regular checkpoint is due there.
+     *
+     * <p>A lagging replica fetches and signs a regular checkpoint as soon as f + 1 peers have signed it. If a repair
+     * ended there, such replicas could complete the quorum without having checked the repair against their own
+     * journals. The repair could then omit a committed batch that only those journals contain.
+     */
     public static boolean mayEndAt(long seq, Era era, ProtocolParameters parameters) {
         return (seq - era.base().seq()) % parameters.checkpointInterval() != 0;
     }
 
-    /** A plan that is adopted after {@code base} ends the era only after the window. */
+    /**
+     * Returns the highest sequence number at which a repair from {@code base} may end. The end must lie within the
+     * window of the base and before the era boundary, so that one set of members decides on the whole repair.
+     *
+     * <p>Only a boundary that the base names matters. A plan that is adopted after the base takes effect at least one
+     * window later, which is beyond this limit anyway.
+     */
     public static long resumeSeqMax(CheckpointCertificate base, ProtocolParameters parameters) {
         return Math.min(
                 base.seq() + parameters.window(),
@@ -150,8 +190,11 @@ public final class RepairRules {
     }
 
     /**
-     * Checks a kept state before it replaces the state with the system entries {@code base}. Only the base can authorize it,
-     * because the kept state could contain any keys. A state that a replica cannot load must never reach the disk.
+     * Checks a kept state before it replaces the state with the system entries {@code base}.
+     *
+     * <p>The approvals are checked against the base. The kept state comes from the repair file, so it could name the
+     * repair's own signers as administrators. The method then tries to load the kept state, because a replica that had
+     * written a malformed state to its disk would fail on it at every start.
      */
     public static Optional<String> keptStateProblem(
             Config config, ApprovedRepair approved, List<StateView.Entry> base) {

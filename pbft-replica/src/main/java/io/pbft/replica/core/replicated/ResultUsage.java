@@ -93,7 +93,6 @@ public final class ResultUsage {
         totalBytes = 0;
     }
 
-    /** Returns the bytes in use by all clients. */
     long totalBytes() {
         return totalBytes;
     }

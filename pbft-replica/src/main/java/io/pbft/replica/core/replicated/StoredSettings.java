@@ -20,16 +20,20 @@ import java.util.Optional;
 import java.util.TreeMap;
 
 /**
- * The system entry with the cluster's settings. It exists only once the cluster has changed them, or has a pinned jar or a
- * feature level.
+ * The system entry with the cluster's settings. It exists only once the cluster has changed them, or has a pinned jar
+ * or a feature level.
+ *
+ * <p>Later releases have appended fields to this entry, and the encoding omits trailing fields that have their default
+ * values. Until a feature is used, old and new releases therefore write the same bytes and agree on checkpoint digests.
+ * Afterwards, an old release finds additional bytes and halts, instead of running a state whose rules it does not know.
+ * An entry with a new prefix would not have this effect, because releases up to 0.5.0 skip unknown entries.
  *
  * @param nextUnmeasuredKey while the state is being measured, the first key that the size does not include yet
- * @param layerChecksActivated whether administrators have activated the check for disabled services behind layers. It is
- *     encoded only if true, so the entry is unchanged until then, and release 0.4.0 halts on it afterwards
- * @param jars the pinned jar of each service that has or had one, in the order of the names. They are likewise encoded only if
- *     there are any
- * @param featureLevel the cluster's {@link FeatureLevel}, which is encoded only above the base level. Release 0.5.0 skips
- *     unknown entries, but it rejects additional bytes in this entry, so it cannot run or restore such a state
+ * @param layerChecksActivated whether administrators have activated {@link Feature#LAYER_CHECKS}, which keeps bundles
+ *     and timers from reaching a disabled service. Release 0.4.0 halts once this is true
+ * @param jars the pinned jar of each service that has or had one, in the order of the names
+ * @param featureLevel the cluster's {@link FeatureLevel}. Release 0.5.0 cannot run or restore a state above the base
+ *     level
  * @param rules the rules of each service whose jar was activated with {@link Feature#WORK_LIMITS}
  * @param suspended the retired elements of {@code jars} that a repair has suspended at feature level 5 or later
  */
@@ -131,7 +135,15 @@ public record StoredSettings(
         return jars.stream().anyMatch(jar -> !jar.isRetired() && confirmsOutcomes(jar.service()));
     }
 
-    /** Returns whether a jar may have diverged unnoticed (rule: checkpoint before a jar change). */
+    /**
+     * Returns whether a change of a jar must wait until the state before it is a stable checkpoint (rule: checkpoint
+     * before a jar change).
+     *
+     * <p>If jars are active and none of them confirms outcomes, replicas compare their states only at checkpoints. A
+     * non-deterministic jar may thus have made the states differ since the last one. The new jar would then start from
+     * different states, and its confirmed outcomes would guarantee nothing. A stable checkpoint proves that a quorum
+     * starts from the same state.
+     */
     public boolean needsCheckpointBeforeJarChange() {
         return !jars.isEmpty()
                 && featureLevel >= Feature.JAR_CHANGE_CHECKPOINTS.release().generation()

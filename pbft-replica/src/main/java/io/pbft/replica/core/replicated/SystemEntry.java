@@ -32,7 +32,11 @@ public enum SystemEntry {
     PLAN(Keys.startingWith("P"), Release.V0_2, Successor.DROPPED),
     WAITING_PLAN(Keys.only("W"), Release.V0_2, Successor.DROPPED),
 
-    /** Earlier releases skip unknown entries. They read this key as a truncated {@link #EPOCH_FLOOR}, and halt. */
+    /**
+     * The {@link StoredSettings}. The key deliberately equals the prefix of {@link #EPOCH_FLOOR}. Releases before 0.4.0
+     * would skip an entry with a new prefix, ignore the settings and diverge. They read this key as a truncated epoch
+     * floor instead, and halt.
+     */
     SETTINGS(Keys.only("F"), Release.V0_4, Successor.DERIVED),
     QUOTA(Keys.startingWith("Q"), Release.V0_4, Successor.COPIED),
     PENDING_QUOTA(Keys.startingWith("Y"), Release.V0_4, Successor.COPIED),
@@ -42,7 +46,11 @@ public enum SystemEntry {
     DROPPED_PROPOSAL(Keys.startingWith("D"), Release.V0_4, Successor.DROPPED),
     RESERVED_KEY(Keys.startingWith("Z"), Release.V0_4, Successor.DERIVED),
 
-    /** An empty entry that exists once a proposal has needed an extended charter. It halts release 0.4.0 in the same way. */
+    /**
+     * An empty entry that exists once an accepted proposal has needed a feature of charters that release 0.4.0 lacks.
+     * Its only purpose is to keep that release from running the state. As with {@link #SETTINGS}, the key looks like a
+     * truncated {@link #EPOCH_FLOOR} to that release, so it halts.
+     */
     EXTENDED_CHARTER(Keys.only("F\5"), Release.V0_5, Successor.COPIED),
     GRANT(Keys.startingWith("OG"), Release.V0_5, Successor.COPIED_IF_ORGANIZATION_CONTINUES),
     SHARED_QUOTA(Keys.startingWith("OC"), Release.V0_5, Successor.COPIED),
@@ -51,7 +59,11 @@ public enum SystemEntry {
     INHERITED_EXPULSIONS(Keys.startingWith("I"), Release.V0_5, Successor.DERIVED),
 
     RESTORED_IDENTITY(Keys.startingWith("OI"), Release.V0_6, Successor.COPIED_IF_ORGANIZATION_CONTINUES),
-    /** The sequence number and the digest of the last chained outcome. */
+    /**
+     * The sequence number and digest of the last outcome that needs confirmation by a quorum. The digest of the next
+     * outcome covers this digest, so a replica that loads the state needs the entry to compute the same digests as its
+     * peers.
+     */
     LAST_OUTCOME(Keys.only("M"), Release.V0_7, Successor.DROPPED);
 
     /** The treatment of an entry when a new cluster continues from a backup. */
