@@ -22,11 +22,13 @@ public final class AwaitedCheckpoints {
     }
 
     /**
-     * Records that an external task is waiting for a stable checkpoint at or above {@code seq}. Further calls are
-     * ignored until that checkpoint is stable.
+     * Records that a task, such as a data backup, is waiting for a stable checkpoint at or above {@code seq}. Further
+     * calls are ignored until that checkpoint is stable, unless the replicas' states differ.
      */
     public void setAwaitedCheckpoint(long seq) {
-        // While states differ, nothing becomes stable, and a repair needs a checkpoint of the last executed batch.
+        // While the states differ, no checkpoint becomes stable, so the first request would block all later ones
+        // forever. But an operator who prepares a repair needs a checkpoint that covers the last executed batch, even
+        // if it is not stable.
         if (externallyAwaitedSeq <= state.lowWaterMark() || state.statesDiffer()) {
             externallyAwaitedSeq = seq;
         }

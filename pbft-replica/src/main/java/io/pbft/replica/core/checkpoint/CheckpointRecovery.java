@@ -60,7 +60,9 @@ public final class CheckpointRecovery {
         }
         if (stableCertificate.seq() > state.lowWaterMark()) {
             state.advanceLowWaterMark(stableCertificate);
-            // The next NEW-VIEW replaces this one in the journal and may start from an earlier checkpoint.
+            // The journal may have this proof only as part of its NEW-VIEW. The next NEW-VIEW replaces that message and
+            // may start from an earlier checkpoint, so a second restart would move the window backward unless the proof
+            // is stored separately.
             out.add(new Effect.PersistStableProof(stableCertificate));
         }
         for (Signed<Checkpoint> vote : recovered.checkpoints()) {
@@ -71,7 +73,9 @@ public final class CheckpointRecovery {
                 signer.restore(vote.statement());
             }
         }
-        // A rollback fetches a stable state that the store lacks, but a lost journal leaves that state unknown.
+        // Allow a later rollback to the stable checkpoint, in case the restored state turns out to have diverged. If
+        // the store lacks the stable state, the rollback fetches it from the peers. The exception is a replica that
+        // lacks that state and has also lost its journal, because it does not know which checkpoint is stable.
         if (recovered.holdsStable() || !recovered.rejoining()) {
             divergenceRecovery.onStateLoaded(recovered.stateSeq());
         }
@@ -84,7 +88,10 @@ public final class CheckpointRecovery {
         if (wasSigned || (recovered.stateSeq() == state.lowWaterMark() && !rootMismatch)) {
             state.outcomes.confirmUpTo(recovered.stateSeq());
         }
-        // The rollback regains the votes and decisions of the unconfirmed batches, which peers may need.
+        // The restored state contains outcomes that are not known to be confirmed, and peers may need this replica's
+        // help to confirm them. From that state, it would vote only for the last outcome, and would have no decisions
+        // to send to lagging peers. It therefore rolls back to the stable checkpoint and passes through each batch
+        // again.
         boolean isUnconfirmed =
                 !state.outcomes.unconfirmed().isEmpty() && recovered.holdsStable() && !recovered.rejoining();
         if (state.lowWaterMark() > recovered.stateSeq() || rootMismatch || precedesRepair || isUnconfirmed) {

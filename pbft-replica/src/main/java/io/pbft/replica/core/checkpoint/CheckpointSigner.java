@@ -38,7 +38,9 @@ public final class CheckpointSigner {
      */
     void signCheckpoint(long seq, Digest root, Effects out) {
         boolean early = seq == state.eraBoundary() && !boundary.maySign(root);
-        // Peers copy a state that f + 1 replicas have signed (rule: confirm before a checkpoint).
+        // A lagging peer fetches a state that f + 1 replicas have signed, and treats its outcomes as confirmed. If this
+        // replica signed before a quorum had confirmed them, peers could copy and reveal results that no quorum has
+        // computed (rule: confirm before a checkpoint).
         boolean isConfirmed = seq < state.outcomes.firstUnconfirmedSeq();
         boolean isRepaired = state.isEndOfRepair(seq) && !transferTrigger.isReplacingState();
         if (((!state.isRejoining() && isConfirmed) || isRepaired)

@@ -150,7 +150,9 @@ public final class Checkpoints {
 
     private void moveWindow(CheckpointCertificate certificate) {
         state.advanceLowWaterMark(certificate);
-        // A lagging replica must fetch a repaired state, because it would get stuck in the dropped decisions.
+        // Some decisions below the checkpoint are normally retained, so that a lagging peer can catch up by executing
+        // them. After a repair, they may include the batch that stopped the cluster, and the peer would get stuck in it
+        // too. Retaining none makes the peer fetch the repaired state instead.
         int retained = state.isEndOfRepair(certificate.seq()) ? 0 : transferTrigger.retainedDecisionCount();
         state.log.archive().dropUpTo(certificate.seq() - retained, certificate.seq());
         state.localCheckpoints.discardBelow(certificate.seq());

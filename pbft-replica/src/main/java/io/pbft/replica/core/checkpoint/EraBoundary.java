@@ -83,7 +83,9 @@ public final class EraBoundary {
     /** Handles the proof that the peers have moved to the next era. Any missing state can be fetched in that era. */
     public void onTransitionProof(Link proof, Effects out) {
         if (proof.plan().plan().era() == state.config.era().number() + 1) {
-            // The certificate does not cover the approvals, without which no client could follow the stored proof.
+            // The CHECKPOINTs in the proof cover the plan but not the signatures that approved it, so a faulty peer can
+            // remove or replace those signatures. Clients verify them, and could not follow a stored proof without them
+            // into the next era. Prefer the approvals in the local state if it has the same plan.
             Plan.Approved own = state.registry.reconfiguration().nextPlan();
             endEra(own != null && own.plan().equals(proof.plan().plan()) ? new Link(own, proof.border()) : proof, out);
         } else {

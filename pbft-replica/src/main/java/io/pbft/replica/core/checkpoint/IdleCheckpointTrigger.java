@@ -26,7 +26,12 @@ public final class IdleCheckpointTrigger {
     /** Status intervals that client traffic gets to reach an awaited checkpoint before the primary pads the log. */
     public static final int WAIT_INTERVALS = 10;
 
-    /** This fraction of the window's last interval is left to repairs, because restarts renew the shares. */
+    /**
+     * No extra checkpoint is granted in the last eighth of the window's last interval, because a repair needs unused
+     * sequence numbers within the window. The shares in {@link #tryGrantReservedSeq} cannot ensure that. They are
+     * counted only in memory, so a faulty replica gets a new share whenever its peers restart, and could eventually use
+     * up the interval.
+     */
     private static final int REPAIR_RESERVE_DIVISOR = 8;
 
     private final ReplicaState state;
@@ -81,7 +86,9 @@ public final class IdleCheckpointTrigger {
         boolean quiet =
                 state.currentTick() - state.progress.lastProgressTick() >= (long) QUIET_INTERVALS * intervalTicks;
         for (int replica = 0; replica < nullRequestCredits.length; replica++) {
-            // While states differ no checkpoint becomes stable, so the rest of the window is reserved for clients.
+            // While the states differ, no checkpoint becomes stable, so null requests cannot end the wait. They would
+            // only use up the rest of the window, in which clients can still be served. A long wait is therefore no
+            // reason to pad the log in that case.
             boolean overdue = waitedIntervals[replica] >= WAIT_INTERVALS && !state.statesDiffer();
             if (!quiet && !overdue) {
                 continue;
@@ -110,9 +117,11 @@ public final class IdleCheckpointTrigger {
     }
 
     /**
-     * Returns whether {@code seq} may be spent on an extra checkpoint, and records the grant. Each replica has a fixed
-     * share of these sequence numbers, which every other replica tracks. A Byzantine backup, a Byzantine primary or a
-     * long series of view changes therefore cannot spend more than that share.
+     * Returns whether {@code seq}, which lies in the last interval of the window, may be spent on an extra checkpoint,
+     * and records the grant. The window does not move while the states differ, so recovery becomes impossible once
+     * these sequence numbers are used up. A number is therefore granted only if a replica has requested it in its
+     * STATUS, and each replica can request only a fixed share of them. The backups apply the same check as the primary,
+     * so a faulty primary cannot use up the interval either.
      */
     public boolean tryGrantReservedSeq(long seq) {
         if (grantsLowWaterMark != state.lowWaterMark()) {

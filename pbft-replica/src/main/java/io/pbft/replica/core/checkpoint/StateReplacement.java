@@ -65,7 +65,9 @@ public final class StateReplacement {
         boolean hasDiverged = votes.findDivergence(state.quorum.quorum(), Long.MAX_VALUE) != null;
         state.updateDivergence(hasDiverged, idle);
         if (state.isRepairing()) {
-            // The repair must start from a certified state.
+            // A repair must be applied to a state that a quorum has signed
+            // (rule: repair starts from a certified state). The code below could replace the state with a checkpoint
+            // that only f + 1 replicas have signed, which may be one side of the divergence that is being repaired.
             return;
         }
         if (!transferTrigger.isReplacingState()
@@ -147,10 +149,13 @@ public final class StateReplacement {
             return;
         }
         state.finishStateTransfer(installed.seq());
-        // The confirmation of the new chain must not release the checkpoints of the old one.
+        // Discard the local checkpoints that contain unconfirmed outcomes of the replaced state. They are unsigned and
+        // may be wrong. The installed state counts as confirmed below, and the signer compares only sequence numbers,
+        // so it would otherwise take them for confirmed and sign them.
         state.localCheckpoints.discardFrom(state.outcomes.firstUnconfirmedSeq());
         execution.resetToCheckpoint(installed.seq(), installed.root(), installed.systemEntries());
-        // At least one correct replica has signed this state, so it had confirmed the chain.
+        // At least one correct replica has signed the installed state, and a correct replica signs only after the
+        // outcomes in that state are confirmed.
         state.outcomes.confirmUpTo(installed.seq());
         checkpoints.boundary.onStateLoaded(installed.seq(), installed.root());
         checkpoints.divergenceRecovery.onStateLoaded(installed.seq());

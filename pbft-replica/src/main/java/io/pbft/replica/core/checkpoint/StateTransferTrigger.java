@@ -14,16 +14,20 @@ import java.util.TreeMap;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Decides when a lagging replica stops waiting for decisions and fetches the state instead (TOCS'02, section 6.2.2), and
- * starts the transfer between two batches. Only {@link Checkpoints} moves the window. Not thread-safe.
+ * Decides when a lagging replica stops waiting for decisions and fetches the state instead (TOCS'02, section 6.2.2),
+ * and starts the transfer between two batches. It leaves moving the window to {@link Checkpoints}. Not thread-safe.
+ *
+ * <p>A replica is <em>starved</em> in a status interval if its execution is waiting for decisions from the network, so
+ * that faulty peers may be setting its pace.
  */
 final class StateTransferTrigger {
     /** Status intervals without progress after which a replica behind a stable checkpoint fetches the state. */
     private static final int TIMEOUT_INTERVALS = 3;
 
     /**
-     * A starved replica waits at most this many timeouts for a checkpoint despite progress, because a faulty peer that
-     * alone has the decisions could supply one per timeout (rule: slow progress).
+     * The number of timeouts after which a starved replica fetches the state although it makes progress. Progress
+     * normally restarts the timeout. If only a faulty peer has the missing decisions, that peer could supply one just
+     * before each timeout and keep the replica behind (rule: slow progress).
      */
     private static final int PROGRESS_TIMEOUTS_MAX = 3;
 
@@ -37,7 +41,10 @@ final class StateTransferTrigger {
     /** Consecutive status intervals in which nothing was executed. */
     private int idleIntervals;
 
-    /** An unexecuted checkpoint that f + 1 peers have signed, and the starved status intervals since then. */
+    /**
+     * A checkpoint that f + 1 peers have signed and that this replica has not reached yet, or 0. The next field counts
+     * the status intervals in which the replica was starved since it learned of that checkpoint.
+     */
     private long weakSeq;
 
     private int weakSeqIntervals;
@@ -154,7 +161,9 @@ final class StateTransferTrigger {
         CheckpointCertificate running = state.transferTarget();
         long above = running == null ? state.lastExecuted() : running.seq();
         if (DivergenceRecovery.isLastIntervalOfEra(state, state.lowWaterMark())) {
-            // An uncertified state below the boundary would not allow this replica to sign the boundary.
+            // In the last interval of an era, fetch only the boundary itself. A replica may sign the boundary if its
+            // state descends from a checkpoint that a quorum has signed (see EraBoundary.maySign). An earlier state
+            // with only f + 1 signatures does not qualify, so installing it could cost the replica that ability.
             above = Math.max(above, state.eraBoundary() - 1);
         }
         CheckpointCertificate known = votes.highestWeakCertificate(
@@ -198,10 +207,13 @@ final class StateTransferTrigger {
                 CoreEvent.STATE_TRANSFER_STARTED,
                 target.seq(),
                 target.state().toString());
-        // A signed state can still become stable, and the target may never do so (rule: stable states stay).
+        // The transfer must keep the stable state and every state that this replica has signed. The target may have
+        // only f + 1 signatures and never become stable, so the replica may have to roll back. And a signed state can
+        // still become stable, in which case peers fetch it from its signers (rule: stable states stay).
         Map<Long, Digest> kept = new TreeMap<>(signedRoots);
         kept.put(state.lowWaterMark(), state.stableCheckpoint().state());
-        // The store may discard all other states, so the replica must not sign them later.
+        // The store may discard all other states. Forget them, or the replica could later sign a checkpoint whose state
+        // it cannot supply to its peers.
         state.localCheckpoints.discardAbove(state.lowWaterMark(), kept);
         out.add(new Effect.InstallState(target, kept));
         return true;

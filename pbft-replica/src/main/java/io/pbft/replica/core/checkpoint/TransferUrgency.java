@@ -19,8 +19,10 @@ public final class TransferUrgency {
     private static final int CONVERGENCE_DIVISOR = 16;
 
     /**
-     * The round trips for which an urgent transfer stays with its target. The tree is fetched level by level, so a
-     * transfer from a distant source would otherwise never finish.
+     * The round trips for which an urgent transfer stays with its target although a newer one exists. A transfer
+     * fetches the state's hash tree level by level, with one round trip per level. If it switched to every new
+     * checkpoint immediately, a transfer from a distant source would start again at the root before it reached the
+     * leaves.
      */
     static final int TARGET_HOLD_ROUND_TRIPS = 8;
 
@@ -70,7 +72,6 @@ public final class TransferUrgency {
         targetAnnouncedTick = tick;
     }
 
-    /** Records the start of a transfer. */
     public void onTransferStarted(long tick) {
         urgent = lastFinishedTick >= 0 && tick - lastFinishedTick < followUpTicks;
         missingAtLastCheck = Long.MAX_VALUE;
@@ -100,7 +101,6 @@ public final class TransferUrgency {
         }
     }
 
-    /** Records the end of a transfer. */
     public void onTransferFinished(long tick) {
         lastFinishedTick = tick;
     }

@@ -83,7 +83,9 @@ public final class Agreement {
             case REJECTED -> rejectRequest(from, statement, Refusal.Reason.OVERLOADED, out);
             case ADDED -> {}
         }
-        // A Byzantine primary could hide a request from the timing by relaying it before the client's own copy arrives.
+        // A backup sets a deadline for a request when the client's own copy arrives, even if the request is already
+        // queued. If only newly queued requests counted, a faulty primary could relay each request to the backups
+        // first. The client's copy would be ignored as a duplicate, and no backup would measure the primary's delay.
         if (from.isClient() && state.queue.markReceivedFromClient(statement)) {
             forwarder.onClientRequest(request, out);
         }
@@ -164,8 +166,9 @@ public final class Agreement {
         slot.accept(proposed);
         state.spreadRequests.removeProposed(proposed.batch());
         if (slot.seq > state.lastExecuted()) {
-            // A re-proposed batch that is already executed locally is not in flight. One of its requests may have been
-            // queued again since, and then needs a new batch.
+            // This call marks the batch's queued requests as in flight. A new view can re-propose a batch that this
+            // replica has already executed and will not execute again. If one of its requests has been queued again
+            // since, that request needs a new batch. Marking it would keep it from being proposed or forwarded.
             slowPrimaryDetector.onProposed(slot.seq, proposed.batch());
         }
         PrePrepare prePrepare = proposed.prePrepare().statement();

@@ -11,11 +11,19 @@ import java.util.TreeMap;
 import java.util.function.Consumer;
 
 /**
- * Holds back the PRE-PREPAREs of the current view that lie in the last interval of the window. That interval is reserved
- * for {@link DivergenceRecovery}, and a Byzantine primary must not consume it before a divergence is detected. Such a
- * PRE-PREPARE is deferred rather than dropped, because the primary's window may have advanced slightly earlier. A timer
- * batch likewise waits until this replica has executed the batch that set the timer, and a new batch waits while
- * outcomes may have diverged. Not thread-safe.
+ * Holds back the PRE-PREPAREs of the current view that this replica must not vote for yet. They are deferred rather
+ * than dropped, because a correct primary may simply be slightly ahead of this replica. Not thread-safe.
+ *
+ * <p>A PRE-PREPARE is deferred in three cases:
+ *
+ * <ul>
+ *   <li>It lies in the last interval of the window. That interval is reserved for {@link DivergenceRecovery}, and a
+ *       faulty primary must not use it up. A correct primary's PRE-PREPARE is released when the local window advances.
+ *   <li>It is a timer batch, but no timer is due in the local state. This replica may not have executed the batch that
+ *       set the timer yet.
+ *   <li>It has a new batch, while the replicas may disagree on the outcome of an earlier one. A repair must list every
+ *       prepared batch, so a further batch would invalidate a repair that operators have already approved.
+ * </ul>
  */
 public final class DeferredPrePrepares {
     private final ReplicaState state;
@@ -32,7 +40,10 @@ public final class DeferredPrePrepares {
     /** Returns whether, judging by the local state, a primary should not have sent this PRE-PREPARE yet. */
     boolean mustDefer(ProposedBatch proposed) {
         PrePrepare prePrepare = proposed.prePrepare().statement();
-        // Replicas of release 0.5.0 reject a timer batch, so none may commit before a timer exists (rule: due timers).
+        // A timer batch has a timestamp but no requests, and replicas of release 0.5.0 reject it. If a faulty primary
+        // could get one committed during a rolling upgrade, those replicas could not execute it. Timers need a feature
+        // level that is activated only after the upgrade, so voting only for a due timer prevents this
+        // (rule: due timers).
         if (proposed.batch().isTimerBatch()
                 && prePrepare.seq() > state.lastExecuted()
                 && !state.isTimerDue(proposed.batch().timeMillis())) {
@@ -47,7 +58,9 @@ public final class DeferredPrePrepares {
                 || prePrepare.seq() <= DivergenceRecovery.orderingLimitSeq(state, state.highestKnownStableSeq())) {
             return false;
         }
-        // The next view would fill any skipped sequence numbers with null requests, which no share accounts for.
+        // The reserved interval admits only null requests. At the end of an era, they lead to the boundary and need no
+        // grant. Otherwise, each one must be granted, and in order. If a faulty primary could skip ahead, the next view
+        // would fill the gap with null requests, and use up sequence numbers that no replica was granted.
         boolean granted = DivergenceRecovery.isLastIntervalOfEra(state, state.highestKnownStableSeq())
                 || (prePrepare.seq() <= state.lastExecuted() + 1
                         && idleCheckpoints.tryGrantReservedSeq(prePrepare.seq()));

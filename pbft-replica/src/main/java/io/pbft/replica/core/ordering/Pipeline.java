@@ -22,13 +22,16 @@ import java.util.TreeMap;
  * <p>The duration of a batch does not show whether the replicas are distant or overloaded. On overloaded replicas, more
  * batches would make each one slower, which would look like even higher latency. Latency is therefore measured only on
  * batches that run <em>alone</em>. On a fast network most batches do. If batches always overlap, one is periodically
- * run alone. Across distant sites, the network's round trip already shows that the latency is high, and draining the
- * pipeline would delay clients by a whole agreement. Every batch is then a sample, so overload only lowers the pace.
+ * run alone.
  *
- * <p>The bytes in flight are also limited to the measured throughput (rule: slow links). Beyond two full batches, they
- * may not exceed the bytes executed within the last batch latency plus a fraction of the request timeout. Any excess
- * would only queue on the primary's link, where the backups could not distinguish it from message loss. If the link has
- * spare capacity, the limit doubles with each round.
+ * <p>Across distant sites, the network's round trip already shows that the latency is high, and draining the pipeline
+ * to measure it would delay clients by a whole agreement. The duration of every batch is then measured. Overload raises
+ * that estimate, which lengthens the interval between batches instead of adding more of them.
+ *
+ * <p>The bytes in flight are also limited to the measured throughput (rule: slow links). Any excess would only queue on
+ * the primary's link, where the backups could not distinguish it from message loss. The limit always allows two full
+ * batches. Beyond that, it is the number of bytes that were executed recently, namely within one batch latency plus a
+ * fraction of the request timeout. If the link has spare capacity, the limit doubles with each round.
  */
 public final class Pipeline {
     /** The minimum number of queued operations that justifies a concurrent batch. */
@@ -41,7 +44,8 @@ public final class Pipeline {
     static final int LONE_BATCH_INTERVAL = 256;
 
     /**
-     * The latency estimate is the minimum of the last n to 2n samples, because unrelated delays can inflate a sample.
+     * The latency estimate is the shortest sample in the current and the previous group of this size. The minimum is
+     * used because unrelated delays can inflate a sample, and the groups let old samples expire.
      */
     private static final int SAMPLES_PER_GROUP = 4;
 
@@ -64,7 +68,10 @@ public final class Pipeline {
     private long recentlyExecutedBytes;
     private long lastPrePrepareTick;
 
-    /** The start of the current interval between paced batches, in ticks times the depth. */
+    /**
+     * The start of the current interval between batches under high latency. An interval lasts the latency divided by
+     * the depth, which may be a fraction of a tick, so this value is in ticks multiplied by the depth.
+     */
     private long paceStart;
 
     /** The sequence number of the batch in flight that has not overlapped with any other so far. */
@@ -105,8 +112,10 @@ public final class Pipeline {
         inFlightBytes += LogSize.batchBytes(batch);
         inFlightOperations += batch.operationCount();
         lastPrePrepareTick = tick;
-        // A late batch may shorten the next interval by a tick. Otherwise, every interval would be rounded up to whole
-        // ticks, and requests that a distant client has already paced would wait a second time.
+        // A batch can start only on a tick, so it usually starts slightly after it was due. Across distant sites, the
+        // next interval is counted from the due time, but from at most one tick ago. Otherwise, every interval would be
+        // rounded up to whole ticks, and requests that a distant client has already spaced out would wait a second
+        // time.
         long earliest = (isDistant() ? tick - 1 : tick) * depth;
         paceStart = Math.max(earliest, Math.min(tick * depth, paceStart + latencyTicks()));
     }
@@ -185,7 +194,12 @@ public final class Pipeline {
         return Math.max(3L * distanceTicks / 2, sampledTicks == Long.MAX_VALUE ? 0 : sampledTicks);
     }
 
-    /** The samples of a distant primary include its own queue, which must not raise the limit on that queue. */
+    /**
+     * Returns the latency of a batch without the time that it queues on the primary's link. The limit on the bytes in
+     * flight grows with this value. Across distant sites, the samples come from overlapping batches and include that
+     * time. A longer queue would then raise the limit and lengthen the queue further, so two round trips are used
+     * instead.
+     */
     private long unqueuedLatencyTicks() {
         return isDistant() ? 2L * distanceTicks : latencyTicks();
     }

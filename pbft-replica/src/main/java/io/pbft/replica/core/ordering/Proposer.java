@@ -73,7 +73,11 @@ public final class Proposer {
         }
     }
 
-    /** Waits for the batches in flight, because they may fire or cancel the timer (rule: due timers). */
+    /**
+     * Proposes a batch without requests if a service's timer is due (rule: due timers). It does so only if no batch is
+     * in flight, because such a batch may fire or cancel the timer. Backups would then find no due timer, and would not
+     * vote for the timer batch.
+     */
     private void proposeTimerBatch(Effects out) {
         if (state.hasTimer() && lastAssignedSeq() == state.lastExecuted() && mayProposeInWindow() && !isLogFull()) {
             long timeMillis = clocks.batchTimeMillis();
@@ -146,7 +150,7 @@ public final class Proposer {
 
     private boolean mayProposeInWindow() {
         // Leave the last checkpoint interval of the window free, so that a backup whose window advances slightly later
-        // than the primary's can still accept every PRE-PREPARE.
+        // than the primary's can still accept every PRE-PREPARE. DivergenceRecovery also needs that interval.
         return hasPipelineCapacity() && nextSeq <= DivergenceRecovery.orderingLimitSeq(state);
     }
 
@@ -175,7 +179,11 @@ public final class Proposer {
         pendingPrePrepares.clear();
     }
 
-    /** Returns whether this primary is still executing batches of earlier views, for which backups excuse no pause. */
+    /**
+     * Returns whether this primary is still executing batches of earlier views. It must not pause a client for the work
+     * in those batches ({@link io.pbft.replica.core.state.ClientPacing}). The backups may have executed them long ago
+     * and ended all pauses when the view started, so they would take a new pause for censorship.
+     */
     public boolean isExecutingEarlierViews() {
         return state.isPrimary() && state.lastExecuted() < viewStartSeq;
     }

@@ -4,10 +4,12 @@ import io.pbft.replica.core.state.ReplicaState;
 import java.util.TreeMap;
 
 /**
- * Counts each client's redundant requests, which are already executed, already queued or rejected. Each still costs a
- * signature verification, and no queue quota limits them. They therefore count toward the client's queued requests, and
- * the count decays by {@link #DECAY_PER_SECOND} per second. This leaves room for a correct client's
- * retransmissions. Not thread-safe.
+ * Counts each client's redundant requests, which are already executed, already queued or rejected. Not thread-safe.
+ *
+ * <p>A replica stops reading from a client that has too many queued requests. Redundant requests never enter the queue,
+ * so a client could send them without limit, although each one costs a signature verification. This count is therefore
+ * added to the client's queued requests. It decays by {@link #DECAY_PER_SECOND} per second, which leaves room for a
+ * correct client's retransmissions.
  */
 public final class RedundantRequestMeter {
     public static final int DECAY_PER_SECOND = 500;

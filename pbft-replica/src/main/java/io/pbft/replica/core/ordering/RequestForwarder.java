@@ -18,10 +18,13 @@ import java.util.TreeMap;
  * Forwards queued requests from a backup to the primary, so that a client is served even if it reaches only some
  * replicas (OSDI'99, section 4.1). Not thread-safe.
  *
- * <p>Clients resend to all replicas when replies are late, which happens when the primary's link is saturated. For a
- * large request the backup therefore sends only a {@link RequestNotice}, and the primary fetches the request if it lacks it
- * (rule: slow links). The extra round trip must not make the request timer expire, so a request that arrives at an
- * empty queue is forwarded in full. Its execution restarts the timer.
+ * <p>Clients resend to all replicas when replies are late, which happens when the primary's link is saturated. A copy
+ * from every backup would add to that load. For a large request, the backup therefore sends only a
+ * {@link RequestNotice}, and the primary fetches the request if it lacks it (rule: slow links).
+ *
+ * <p>A notice delays a request that the primary really lacks, and the backup's request timer could expire in the
+ * meantime. A request that arrives at an empty queue, and so starts that timer, is therefore forwarded in full. Its
+ * execution restarts the timer, which leaves time to fetch the requests behind it.
  */
 public final class RequestForwarder {
     /**
@@ -114,7 +117,8 @@ public final class RequestForwarder {
         } else if (queued != null) {
             state.queue.offer(queued, from, state.currentTick());
         } else if (!state.clientTable.isSettled(notice)) {
-            // Fetch the request even if the view has not started here yet, because this replica is about to lead it.
+            // Do not require this replica to be the primary yet. A backup sends notices as soon as it enters a view,
+            // which can be before the view's primary has entered it.
             out.add(new Effect.Send(ReplicaState.replicaNode(from), notice.asFetch()));
         }
     }

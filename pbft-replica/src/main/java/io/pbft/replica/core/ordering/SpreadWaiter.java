@@ -17,8 +17,8 @@ import java.util.function.BiConsumer;
  */
 public final class SpreadWaiter {
     /**
-     * The maximum delay is the request timeout divided by this value, which is half of the client's retransmission
-     * delay.
+     * The maximum delay is the request timeout divided by this value. A client resends its request after half the
+     * request timeout, so the wait ends well before that.
      */
     public static final int TIMEOUT_DIVISOR = 4;
 

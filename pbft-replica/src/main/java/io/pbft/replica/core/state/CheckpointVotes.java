@@ -18,9 +18,11 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * Stores the CHECKPOINTs above the last stable checkpoint. It keeps a sender's first vote for each sequence number, and
- * only that sender's highest sequence numbers, so that no sender can exhaust memory. Regular checkpoints and extra
- * checkpoints ({@link DivergenceRecovery}) have separate limits, because every replica signs the regular ones but may
- * have missed all extra ones. Not thread-safe.
+ * only that sender's highest sequence numbers, so that no sender can exhaust memory. Not thread-safe.
+ *
+ * <p>Regular checkpoints and extra checkpoints ({@link DivergenceRecovery}) have separate limits. Every replica signs
+ * the regular ones, but a replica may have missed all extra ones. With a single limit, a series of extra checkpoints
+ * could evict the votes for the only sequence numbers that a quorum has signed, and hide a divergence.
  */
 public final class CheckpointVotes {
     /** The maximum number of votes per sender, applied separately to regular and extra checkpoints. */
@@ -116,14 +118,22 @@ public final class CheckpointVotes {
             return signersByState.values().stream().mapToInt(List::size).max().orElse(0);
         }
 
-        /** @param awaitsVotes false to assume that the missing votes never arrive, provided that a quorum has voted */
+        /**
+         * Returns whether no digest can reach a quorum, even if all missing votes join the largest group.
+         *
+         * @param awaitsVotes false to assume that the missing votes never arrive, provided that a quorum has voted
+         */
         public boolean preventsQuorum(Quorum quorum, boolean awaitsVotes) {
             boolean mayGrow = awaitsVotes || signerCount() < quorum.quorum();
             int missing = mayGrow ? quorum.replicas() - signerCount() : 0;
             return largestGroupSize() + missing < quorum.quorum();
         }
 
-        /** @param noun the meaning of the digests */
+        /**
+         * Lists the signers of each digest for a log message.
+         *
+         * @param noun the kind of digest, such as "state" or "outcome"
+         */
         public String describe(String noun) {
             return signersByState.entrySet().stream()
                     .map(entry -> (entry.getValue().size() == 1 ? "replica " : "replicas ")
@@ -190,14 +200,18 @@ public final class CheckpointVotes {
      */
     public @Nullable CheckpointCertificate highestWeakCertificate(int self, int weak, long above, long end) {
         if (above >= end) {
-            // A replica that lost only its journal may have executed beyond the end of its window.
+            // The range can be inverted, which subMap rejects. A replica that lost its journal but kept its state
+            // restarts with the era's first window, and may have executed far beyond the end of that window.
             return null;
         }
         TreeSet<Long> numbers = new TreeSet<>(Comparator.reverseOrder());
         bySender.values()
                 .forEach(votes ->
                         numbers.addAll(votes.subMap(above, false, end, true).keySet()));
-        // Any other checkpoint may be the end of a repair that fails (rule: repair needs a quorum of journals).
+        // A checkpoint that is not regular may be the end of a repair. A repair must take effect only if a quorum has
+        // checked it against their own journals. If replicas could copy and sign the repaired state after f + 1
+        // signatures, they would complete that quorum without the check, and the repair could drop a committed batch
+        // (rule: repair needs a quorum of journals).
         numbers.removeIf(seq -> !isRegular(seq));
         for (long seq : numbers) {
             List<CheckpointCertificate> found = certificatesAt(seq, weak, self);
@@ -224,7 +238,6 @@ public final class CheckpointVotes {
         return votes == null ? null : votes.get(seq);
     }
 
-    /** Returns all stored votes of {@code sender}. */
     public List<Signed<Checkpoint>> votesOf(int sender) {
         TreeMap<Long, Signed<Checkpoint>> votes = bySender.get(sender);
         return votes == null ? List.of() : List.copyOf(votes.values());

@@ -18,15 +18,21 @@ import java.util.TreeSet;
  */
 public final class ClockEstimator {
     /**
-     * Marks the {@code awaitedSeq} field of a STATUS as a clock reading. Version 1 treats such a value as an unreachable
-     * checkpoint and orders no null requests for it.
+     * Marks the {@code awaitedSeq} field of a STATUS as a clock reading. STATUS has no field for the clock, so this
+     * field carries either the awaited checkpoint or the time. A replica that does not know the flag reads a huge
+     * sequence number. That is harmless, because a primary orders no null requests for a checkpoint that is so far
+     * away.
      */
     private static final long CLOCK_READING_FLAG = 1L << 62;
 
     /** The number of readings kept per clock. The median is used, because a message may be delayed. */
     private static final int READINGS_MAX = 5;
 
-    /** Bounds how far a faulty primary can backdate operations with the help of an expensive client. */
+    /**
+     * The limit on {@link #setExcusedLagMillis}, as a multiple of the allowed clock skew. Without a limit, a faulty
+     * primary could order a client's slow operations in order to have ever older timestamps accepted, and hold back the
+     * agreed time arbitrarily far.
+     */
     private static final long EXCUSED_SKEWS_MAX = 3;
 
     private final ReplicaState state;
@@ -160,7 +166,11 @@ public final class ClockEstimator {
         return (timeMillis <= highest || isNotAdvancing) && Math.max(timeMillis, state.agreedTimeMillis()) >= lowest;
     }
 
-    /** Accepts older timestamps after a long batch (rule: execution grace). */
+    /**
+     * Makes {@link #isAcceptableTime} accept timestamps that are older by up to {@code millis}. A PRE-PREPARE can wait
+     * in a queue while a long batch executes. Its timestamp is then old although the primary is correct, and the backup
+     * would otherwise refuse to vote for it (rule: execution grace).
+     */
     public void setExcusedLagMillis(long millis) {
         excusedLagMillis = Math.min(millis, EXCUSED_SKEWS_MAX * state.parameters.clockSkewMillis());
     }

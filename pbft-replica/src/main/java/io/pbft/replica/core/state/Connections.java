@@ -63,7 +63,10 @@ public final class Connections {
         return distanceTicks;
     }
 
-    /** Returns the ticks by which the distance extends a wait for progress, or 0 on a local network. */
+    /**
+     * Returns the ticks to add to a timeout for progress, such as the request timeout, because large messages take many
+     * round trips between distant sites. Returns 0 on a local network.
+     */
     public long extensionTicks() {
         return boundedTicks(TRANSFER_ROUND_TRIPS);
     }
@@ -83,7 +86,10 @@ public final class Connections {
         return !neverConnectedPeers.contains(replica) && !closedTicks.containsKey(replica);
     }
 
-    /** Returns whether the connection has been closed long enough to shorten a timeout. */
+    /**
+     * Returns whether the connection has been closed for at least {@code disconnectedTimeoutMillis}. If the peer is the
+     * primary, a backup may then leave the view without waiting for its full timeout.
+     */
     public boolean isClosedPastTimeout(int replica) {
         Long closedTick = closedTicks.get(replica);
         return closedTick != null

@@ -9,8 +9,13 @@ import java.util.Set;
 import java.util.TreeSet;
 
 /**
- * Shares the turns of a client that has deferred requests (rule: batch budget). The sessions with such requests are served
- * round-robin, and the client's other sessions get every second turn. Not thread-safe.
+ * Chooses the next request of a client that has deferred requests, which are requests with operations that did not fit
+ * into the budget of their batch (rule: batch budget). Not thread-safe.
+ *
+ * <p>Such a client has only one request in flight at a time, and several sessions may share its key. If the oldest
+ * request always went first, one session with a long burst would starve the other sessions. If new requests went first,
+ * they could starve the deferred ones. The sessions with deferred requests are therefore served round-robin, and the
+ * client's other sessions get every second turn.
  */
 final class DeferredTurns {
     final List<QueuedRequest> requests = new ArrayList<>();
@@ -29,7 +34,8 @@ final class DeferredTurns {
     void onTurn(QueuedRequest taken) {
         hadLastTurn = requests.contains(taken);
         if (hadLastTurn) {
-            // The sort is stable, so each session keeps its order.
+            // Move the requests of the session that was just served to the end. The sort is stable, so each session
+            // keeps its order.
             requests.sort(Comparator.comparing(deferred -> epochOf(deferred) == epochOf(taken)));
         }
     }

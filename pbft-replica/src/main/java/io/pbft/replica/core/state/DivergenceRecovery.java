@@ -39,7 +39,12 @@ public final class DivergenceRecovery {
     private long idleIntervals;
     private long awaitedSeq;
 
-    /** Stays true if the window moves past the proof, until the local state has been compared or replaced. */
+    /**
+     * Whether CHECKPOINTs have shown that no state can reach a quorum. The replica holds its responses while this is
+     * true. The flag is stored because those votes are discarded when the window moves, while the local state may still
+     * be the wrong one. It is therefore cleared only when the local state has matched a stable checkpoint or has been
+     * replaced.
+     */
     private boolean isProven;
 
     public DivergenceRecovery(ReplicaState state, CheckpointVotes votes) {
@@ -74,8 +79,9 @@ public final class DivergenceRecovery {
     }
 
     /**
-     * Returns whether {@code seq} can have a checkpoint, either a regular one or an extra one in the last interval of
-     * the window, at the end of a repair or before the change of a jar.
+     * Returns whether {@code seq} can have a checkpoint. Besides the regular checkpoints, replicas take extra ones in
+     * the last interval of the window, at the end of a repair, and before the change of a jar. A jar can change in any
+     * batch, so every sequence number qualifies while the {@link JarChangeBarrier} is enabled.
      */
     public static boolean mayHaveCheckpoint(ReplicaState state, long seq) {
         return state.config.isCheckpoint(seq)
@@ -116,8 +122,10 @@ public final class DivergenceRecovery {
     }
 
     /**
-     * Requests an extra checkpoint if no regular one can cover {@code seq}. A window that starts at the end of a repair,
-     * or at an extra checkpoint, has ordinary PRE-PREPAREs after its last regular checkpoint.
+     * Requests an extra checkpoint if the states differ and no regular checkpoint at or above {@code seq} can be
+     * reached. Ordinary PRE-PREPAREs end at {@link #orderingLimitSeq}, which is normally a regular checkpoint. It is
+     * not if the window starts at the end of a repair or at an extra checkpoint. The last batches before the limit
+     * would then never be part of any checkpoint, because the window does not move while the states differ.
      */
     public void ensureCheckpointFrom(long seq) {
         long limit = orderingLimitSeq(state);
@@ -127,7 +135,9 @@ public final class DivergenceRecovery {
     }
 
     /**
-     * Runs after each status interval.
+     * Runs after each status interval. If the states differ and execution has stopped, a replica whose state is
+     * unverified rolls back once, so that it executes the log again with the application version that it runs now.
+     * Otherwise, it may request a new checkpoint at which the replicas compare their states again.
      *
      * @param idle whether nothing was executed in the interval
      * @param peersLackOwnCheckpoint whether the peers lack a CHECKPOINT for this replica's current state. Only then
@@ -170,7 +180,11 @@ public final class DivergenceRecovery {
         return isProven;
     }
 
-    /** Ignores the divergence that a pending repair resolves, because operators would conclude that the repair has failed. */
+    /**
+     * Returns the first checkpoint at which no state can reach a quorum, or null. During a repair, the search starts at
+     * the repair's last sequence number. The conflicting CHECKPOINTs before it are the reason for the repair, and
+     * operators who saw them reported again would conclude that the repair has failed.
+     */
     private CheckpointVotes.@Nullable Divergence divergenceToReport(boolean awaitsVotes) {
         return votes.findFirstDivergence(state.quorum, awaitsVotes, state.isRepairing() ? state.rejoinBound() : 0);
     }

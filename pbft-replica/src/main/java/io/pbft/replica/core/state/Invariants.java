@@ -89,7 +89,8 @@ public final class Invariants {
         InvariantViolation.check(
                 accepted == null || slot.hasBatch(accepted.statement().digest()),
                 "an accepted batch is missing from the log");
-        // The journal of a rejoining replica may have lost the NEW-VIEW of a view in which it voted.
+        // These checks do not apply to a rejoining replica. Its incomplete journal may contain votes of a view but not
+        // that view's NEW-VIEW, so the replica restarts in an earlier view than its own votes.
         if (!state.isRejoining()) {
             InvariantViolation.check(
                     accepted == null || accepted.statement().view() <= state.view(),

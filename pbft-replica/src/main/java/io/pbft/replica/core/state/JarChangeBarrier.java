@@ -7,17 +7,27 @@ import io.pbft.replica.core.replicated.StoredSettings;
 import java.util.List;
 
 /**
- * Delays the change of a jar until the state before it is stable, if a jar without confirmation has produced that state
- * (rule: checkpoint before a jar change). Only replicated state selects the batch, so all replicas that share a state take
- * the same checkpoint. See spec/outcomes.md. Not thread-safe.
+ * Delays a batch that changes a service's jar until the state before that batch is a stable checkpoint
+ * (rule: checkpoint before a jar change). See spec/outcomes.md. Not thread-safe.
+ *
+ * <p>The barrier applies while none of the active jars confirms its outcomes. Replicas then compare their states only
+ * at checkpoints, so the states may have diverged unnoticed. If the new jar confirms outcomes, a replica signs a later
+ * checkpoint only after a quorum has computed the same outcomes, which diverged replicas may never do. No signed state
+ * would contain the writes since the previous checkpoint, and a repair would lose them.
+ *
+ * <p>Each replica therefore takes an extra checkpoint just before the change. The decision depends only on the
+ * replicated state and the committed batch, so all replicas with the same state take the same checkpoint.
  */
 public final class JarChangeBarrier {
     private final ReplicaState state;
 
-    /** The last sequence number whose state needs a checkpoint before a jar changes, or -1. */
+    /**
+     * The last sequence number after which the barrier applied, or -1. The driver renews it after each such batch, so
+     * the barrier is disabled as soon as execution passes this number.
+     */
     private long enabledSeq = -1;
 
-    /** The last batch that was found to change a jar in such a state, or 0. */
+    /** The sequence number of the last batch that the barrier has stopped, or 0. */
     private long changeSeq;
 
     JarChangeBarrier(ReplicaState state) {
@@ -50,7 +60,11 @@ public final class JarChangeBarrier {
         return true;
     }
 
-    /** Ignores replayed and forged requests, which a faulty primary could add to every batch. */
+    /**
+     * Returns whether the batch contains an approved change of a jar. Replayed and forged requests do not count,
+     * because they change nothing. A faulty primary could otherwise add one to every batch, and make the cluster wait
+     * for a checkpoint each time.
+     */
     private boolean changesJar(long seq, Batch batch) {
         long timeMillis = Math.max(state.agreedTimeMillis(), batch.timeMillis());
         for (int i = 0; i < batch.requests().size(); i++) {
@@ -64,7 +78,11 @@ public final class JarChangeBarrier {
         return false;
     }
 
-    /** Returns whether the next batch must wait. Peers discard the awaited proof once a later checkpoint is stable. */
+    /**
+     * Returns whether the next batch must wait. The wait normally ends when the checkpoint of the current state is
+     * stable and its local snapshot is durable. It also ends if a later checkpoint is known to be stable. The peers
+     * have then discarded the proof of the awaited checkpoint, so a lagging replica would never receive it.
+     */
     public boolean isWaiting() {
         long seq = state.lastExecuted();
         return changeSeq == seq + 1

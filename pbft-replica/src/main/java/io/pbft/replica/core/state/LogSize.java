@@ -17,15 +17,26 @@ public final class LogSize {
     /** Estimated bytes of a request besides its operations: digest, signature and objects. */
     static final int REQUEST_OVERHEAD_BYTES = 256;
 
-    /** Calls are deferred once the outcomes of a checkpoint interval have this size. A change needs a feature level. */
+    /**
+     * The limit on the outcomes of one checkpoint interval. Once it is reached, execution defers further calls to the
+     * next interval. The value decides which calls a batch executes, so replicas with different values would diverge,
+     * and changing it requires a new feature level.
+     */
     public static final long OUTCOME_BYTES_MAX = 20L << 20;
 
-    /** The size of the current chain since the last regular checkpoint. It is replicated state. */
+    /**
+     * The encoded size of the outcomes that led to the current state since the last regular checkpoint. Checkpoints
+     * store this value, because all replicas must reach {@link #OUTCOME_BYTES_MAX} at the same call.
+     */
     long intervalOutcomeBytes;
 
     private long bytes;
 
-    /** A backup accepts a batch before it computes the outcome, so {@link #hasCapacity} ignores these bytes. */
+    /**
+     * The size of all outcomes in the {@link OutcomeLog}. The primary counts them in {@link #isFull}. A backup does not
+     * count them in {@link #hasCapacity}, because the size of an outcome is known only after its batch was accepted and
+     * executed. Execution enforces {@link #OUTCOME_BYTES_MAX} instead.
+     */
     private long outcomeBytes;
 
     /**

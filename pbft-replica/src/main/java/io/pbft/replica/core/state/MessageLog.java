@@ -160,8 +160,10 @@ public final class MessageLog {
                 slot.restorePrepareView(vote.statement().view());
             }
         }
-        // An up-to-date read must wait for every promised COMMIT. The journal has dropped the COMMITs below its own
-        // checkpoint, so start from the stable checkpoint. The state may still be older than a NEW-VIEW's checkpoint.
+        // A fast read waits until the replica has executed every batch for which it has sent a COMMIT, or it could miss
+        // an acknowledged write. That must include the COMMITs from before the restart. The journal no longer has those
+        // up to the stable checkpoint, so assume that they were all sent. The restored state need not cover them,
+        // because the replica may have adopted that checkpoint from a NEW-VIEW without having its state.
         highestCommitSentSeq = state.lowWaterMark();
         for (Signed<Commit> vote : recovered.commits()) {
             highestCommitSentSeq =

@@ -20,8 +20,11 @@ import java.util.function.Predicate;
 import java.util.stream.LongStream;
 
 /**
- * The known outcomes above the stable checkpoint, and the chain that leads to the current state. See spec/outcomes.md. Not
- * thread-safe.
+ * Stores the outcomes of the batches above the stable checkpoint. See spec/outcomes.md. Not thread-safe.
+ *
+ * <p>The digest of an outcome covers the digest of the previous outcome, its <em>parent</em>. Outcomes therefore form a
+ * <em>chain</em>, and replicas that agree on one digest agree on all earlier outcomes. This class also tracks the chain
+ * that produced the current state, and how much of it a quorum has confirmed.
  */
 public final class OutcomeLog {
     /** The last outcome of a chain. */
@@ -31,7 +34,11 @@ public final class OutcomeLog {
 
     private final LogSize logSize;
 
-    /** A sequence number has several outcomes only if they have different parents, or if the first is from a peer. */
+    /**
+     * The known outcomes by sequence number, with the most recently added one first. A sequence number can have several
+     * outcomes, for example if the replica executed the batch again from a different parent, or if a repair supplied a
+     * certified outcome that overrides the replica's own.
+     */
     private final TreeMap<Long, ArrayDeque<OutcomeRecord>> known = new TreeMap<>();
 
     /** The digests at the end of the current chain that the replica has not confirmed. */
@@ -39,7 +46,10 @@ public final class OutcomeLog {
 
     private Head head = Head.NONE;
 
-    /** The last confirmed outcome of the current chain, or -1 if not even the loaded state is confirmed. */
+    /**
+     * The sequence number of the last confirmed outcome of the current chain. It is -1 if the replica has loaded a
+     * checkpoint whose last outcome is not known to be confirmed.
+     */
     private long confirmedSeq;
 
     OutcomeLog(LogSize logSize) {
@@ -55,7 +65,11 @@ public final class OutcomeLog {
         }
     }
 
-    /** Returns the outcome with which the current chain must continue (rule: one outcome for a batch). */
+    /**
+     * Returns the known outcome of {@code batch} on top of the current chain, if there is one. After a restart or a
+     * rollback, the replica applies that outcome instead of calling the service again. A non-deterministic service
+     * could otherwise make it vote for two different outcomes of one batch (rule: one outcome for a batch).
+     */
     public Optional<OutcomeRecord> next(long seq, Digest batch) {
         return find(
                 seq,
@@ -147,7 +161,11 @@ public final class OutcomeLog {
         }
     }
 
-    /** Continues the chain of a checkpoint, which counts as unconfirmed. */
+    /**
+     * Resets the current chain to the last outcome in a checkpoint. That outcome counts as unconfirmed, because a
+     * replica writes a checkpoint without waiting for confirmation. If the checkpoint is known to be confirmed, the
+     * caller must then call {@link #confirmUpTo}.
+     */
     public void load(List<StateView.Entry> system) {
         head = Head.NONE;
         confirmedSeq = 0;

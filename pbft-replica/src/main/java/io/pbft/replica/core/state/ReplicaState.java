@@ -131,7 +131,9 @@ public final class ReplicaState {
         }
         this.repair = recovered.repair().orElse(null);
         if (repair != null) {
-            // A vote could commit a batch that the repair silently discards (rule: no votes during a repair).
+            // The replica accepted the repair because it lists every batch that the replica has voted for so far. A
+            // further vote could commit a batch that is not listed, which the repair would then silently discard. The
+            // replica therefore abstains like a rejoining one (rule: no votes during a repair).
             this.status = ReplicaReport.Status.REJOINING;
             this.rejoinBound = repair.repair().resumeSeq();
         }
@@ -194,8 +196,9 @@ public final class ReplicaState {
     }
 
     /**
-     * Returns the PRE-PREPARE for {@code seq} in the current view's NEW-VIEW, or null. It binds the primary even if
-     * this replica entered the view, crashed before voting, and knows the set O only from its journal.
+     * Returns the PRE-PREPARE for {@code seq} in the current view's NEW-VIEW, or null. A replica that crashed after it
+     * entered the view, but before it voted, has no accepted PRE-PREPARE in that slot. It must still reject any other
+     * batch there. Otherwise, a faulty primary could replace a batch that committed in an earlier view.
      */
     public @Nullable Signed<PrePrepare> newViewPrePrepare(long seq) {
         Signed<NewView> entered = newView;
@@ -289,7 +292,9 @@ public final class ReplicaState {
 
     /** Returns whether a rejoining replica has passed every sequence number that it could have voted on. */
     public boolean hasReachedRejoinBound() {
-        // A replica that entered an era without the era's initial state needs only that state.
+        // A replica with a complete journal is rejoining only because it needs a certain state, such as the era's
+        // initial state. Its own state can have the right sequence number but the wrong contents, so it must also wait
+        // for the running state transfer.
         boolean lacksState = !lostDisk && isTransferringState();
         return rejoinBound >= 0 && !lacksState && stableCheckpoint.seq() >= rejoinBound && lastExecuted >= rejoinBound;
     }
@@ -303,8 +308,9 @@ public final class ReplicaState {
     }
 
     /**
-     * Returns the end of the reserved range in which this replica cannot vote in this view, or 0 if it is past that
-     * range.
+     * Returns the last sequence number of the reserved range if that range still restricts this replica, and otherwise
+     * 0. A crash may have erased votes in the range ({@link Reservation}), so the replica sends no PRE-PREPARE or
+     * PREPARE there until it has executed the whole range or the view has changed.
      */
     public long abstainsUpToSeq() {
         return reservation.covers(view, lastExecuted + 1) ? reservation.upTo() : 0;
@@ -422,12 +428,21 @@ public final class ReplicaState {
         return Math.max(lastExecuted, executedBeforeRollback);
     }
 
-    /** Records that the running batch may change jars, settings or permissions, whose old values no replica retains. */
+    /**
+     * Records that the running batch has an administrative request, which may change jars, settings or permissions. See
+     * {@link #oldestReadableSeq}.
+     */
     public void markAdminBatch() {
         lastAdminSeq = lastExecuted + 1;
     }
 
-    /** Excludes the states before a rollback, because the replica may already have revealed a later one. */
+    /**
+     * Returns the earliest state from which a stale read may be answered. While batches are unconfirmed, the driver
+     * answers stale reads from the state before them, by retaining the values that they have overwritten. It cannot go
+     * back beyond an administrative batch, because it retains no old jars, settings or permissions. Nor may it use a
+     * state below the point that execution had reached before a rollback, because clients may have seen that later
+     * state.
+     */
     public long oldestReadableSeq() {
         return Math.max(lastAdminSeq, executedBeforeRollback);
     }

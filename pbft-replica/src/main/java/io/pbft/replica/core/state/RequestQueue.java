@@ -18,14 +18,21 @@ import java.util.TreeSet;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Queues the requests that this replica has received but not executed. Not thread-safe.
+ * Queues the requests that this replica has received but not executed. A request is <em>in flight</em> from its
+ * proposal until its execution. It is <em>settled</em> once each of its operations was executed or never will be. Not
+ * thread-safe.
  *
- * <p>Clients are served round-robin. The <em>sources</em> of a client's requests, the client and each forwarding replica,
- * share its turns in the same way (rule: sources take turns). While other clients are active, a client has at most
- * {@link #CLIENT_IN_FLIGHT_MAX} requests in flight (rule: equal turns). Its remaining requests neither fill nor trigger a batch.
+ * <p>Clients are served round-robin, with one request per <em>turn</em>. While other clients are active, a client has
+ * at most {@link #CLIENT_IN_FLIGHT_MAX} requests in flight (rule: equal turns). Its remaining requests neither fill nor
+ * trigger a batch.
  *
- * <p>Each source has a quota, and requests beyond it are rejected. If the queue as a whole is full, the source with the most
- * bytes loses its newest request. A client resends an evicted request if it still needs it.
+ * <p>A request can come from its client or from a backup that forwards it. These are its <em>sources</em>, and they
+ * share the client's turns round-robin (rule: sources take turns). A backup suspects the primary if a request that it
+ * has forwarded waits too long. With one queue per client, a faulty client could bury that request behind a backlog
+ * that only the primary has, and get a correct primary replaced.
+ *
+ * <p>Each source has a quota, and requests beyond it are rejected. If the queue as a whole is full, the source with the
+ * most bytes loses its newest request. A client resends an evicted request if it still needs it.
  */
 public final class RequestQueue {
     /**
@@ -180,8 +187,10 @@ public final class RequestQueue {
     }
 
     /**
-     * Offers a request from a batch that a view change dropped. It has bypassed the limits on approvals, so the next primary
-     * might reject it and be suspected. An expensive request is therefore left for its client to resend.
+     * Offers a request from a batch that a view change dropped, unless it needs many signature checks for its
+     * approvals. Replicas limit the rate of such requests when they arrive, but a request inside a batch has bypassed
+     * that limit. If a backup queued and forwarded it, the next primary might drop it for exceeding the limit, and the
+     * backup would suspect a correct primary. Such a request is therefore left for its client to resend.
      */
     public OfferResult offer(Signed<Request> request, long tick) {
         boolean isExpensive = ApprovalVerifier.countChecks(request.statement()) > ApprovalVerifier.FREE_CHECKS_MAX;
@@ -196,11 +205,15 @@ public final class RequestQueue {
     public OfferResult offer(Signed<Request> request, int sender, long tick) {
         int client = request.statement().client();
         Source source = sourceOrNew(client, sender);
-        // A conflicting request stands in for this one, because its execution also ends the sender's wait.
+        // A faulty client can sign different requests with the same number. Only the first one is queued, and the
+        // sender of a later one becomes a source of that first request. This serves the sender equally well, because it
+        // stops waiting as soon as any request with that number is executed.
         QueuedRequest known = withSameNumber(request.statement());
         long size = known == null ? size(request.statement()) : known.bytes;
         if (known != null && source.requests.contains(known)) {
-            // A backup repeats only its oldest request, for which its fairness timer runs.
+            // A backup periodically forwards the oldest request that it has from each client, and suspects the primary
+            // if that request keeps waiting. A repeated request therefore goes first among the requests from that
+            // backup.
             if (sender != FROM_CLIENT && source.requests.remove(known)) {
                 source.requests.addFirst(known);
             }
@@ -546,9 +559,12 @@ public final class RequestQueue {
     }
 
     /**
-     * Removes an executed request, even if it was already settled, and returns whether it was queued. If it was its
-     * client's oldest or came from the client, the client counts as served, even by a rejection. Other requests do not count,
-     * because a primary can relay and order a rejected request any number of times.
+     * Removes an executed request, even if it was already settled, and returns whether it was queued.
+     *
+     * <p>The client counts as served, which restarts its fairness timer, if the request was its oldest or if the client
+     * itself sent it to this replica. That holds even if execution rejected the request. Other requests do not count
+     * here. A faulty primary can relay and order a rejected request any number of times, and could otherwise keep
+     * restarting the timer while it ignores the request that the client is waiting for.
      */
     public boolean onExecuted(Request request, long tick) {
         QueuedRequest pending = withSameNumber(request);
@@ -569,7 +585,9 @@ public final class RequestQueue {
 
     /** Makes a request eligible again after it has had a turn. */
     void requeue(QueuedRequest pending) {
-        // Each turn counts as a new arrival, so that a primary cannot hide behind one long request.
+        // A client counts as starved only if a request that arrived after its own was executed. An early request that
+        // is deferred repeatedly would never meet that condition, so a faulty primary could order only that request and
+        // ignore all other clients. Each of its turns therefore counts as a new arrival.
         starvation.onExecuted(nextArrivalNumber);
         markUnproposed(pending);
         clientsToRecheck.add(pending.request.statement().client());
@@ -659,7 +677,11 @@ public final class RequestQueue {
         return starvation.hasStarvedClient(tick, ticksMax, pacing);
     }
 
-    /** Keeps a tick from counting towards the fairness timeout or a client's pause (rule: execution grace). */
+    /**
+     * Keeps the current tick from counting against the primary, which may still be busy with a long batch or a
+     * checkpoint. The waiting time of each client does not grow, and the excused pauses last one tick longer
+     * (rule: execution grace).
+     */
     public void excuseTick(long tick) {
         starvation.excuseTick(tick, pacing);
         pacing.excuseTick();

@@ -150,7 +150,10 @@ public final class Slot {
         lastPrepareView = view;
     }
 
-    /** Records that this backup sends no PREPARE for the accepted PRE-PREPARE, because it may have voted before. */
+    /**
+     * Records that this backup sends no PREPARE for the accepted PRE-PREPARE. A crash may have erased the record of an
+     * earlier PREPARE for this slot and view, and a second one for a different batch would be equivocation.
+     */
     public void abstain(long view) {
         InvariantViolation.check(
                 prePrepareAcceptedIn(view) != null && !mayPrepareIn(view),
@@ -158,7 +161,10 @@ public final class Slot {
         abstained = true;
     }
 
-    /** Returns whether the accepted batch is missing from the journal, because this replica did not vote for it. */
+    /**
+     * Returns whether this backup sent no PREPARE for the accepted batch. A batch is normally journaled together with
+     * the PREPARE, so it must then be journaled with the COMMIT instead.
+     */
     public boolean hasAbstained() {
         return abstained;
     }

@@ -13,10 +13,14 @@ import java.util.Optional;
 import java.util.TreeMap;
 
 /**
- * Stores the requests that clients spread with {@link SpreadRequest} until they are proposed. They start no timer, because
- * the client may not have sent them to the primary. They use the capacity that the {@link RequestQueue} leaves free,
- * and the client with the most bytes is evicted first. Eviction is harmless, because the primary sends any request that
- * a backup lacks. Not thread-safe.
+ * Stores the requests that clients send to all replicas with {@link SpreadRequest}, until they are proposed. The
+ * primary can then omit their operations when it sends the batch. Not thread-safe.
+ *
+ * <p>A backup starts no timer for these requests. A faulty client could otherwise send a request only to the backups,
+ * and make them suspect a primary that never received it.
+ *
+ * <p>The requests use the capacity that the {@link RequestQueue} leaves free, and the client with the most bytes loses
+ * its requests first. Eviction is harmless, because a backup that lacks a request fetches the batch from the primary.
  */
 public final class SpreadRequests {
     /** The limit per client, which allows four requests for each of its sessions with the default parameters. */

@@ -63,7 +63,10 @@ final class NewViewBatches {
                 || fetchedBatches.containsKey(digest);
     }
 
-    /** Returns a batch that must not be {@link #missingBatches}. */
+    /**
+     * Returns a batch that the new view re-proposes. The caller must have checked that {@link #missingBatches} does not
+     * report it.
+     */
     Batch requireBatch(long seq, Digest digest) {
         Batch near = findInSlotOrFetched(seq, digest);
         Batch batch = near != null ? near : state.log.findBatch(digest);

@@ -123,7 +123,9 @@ public final class ViewChanger {
                 && !state.isPrimary()
                 && vote != null
                 && vote.statement().view() == state.view() + 1) {
-            // The primary relays the VIEW-CHANGE of a replica that it resigns for before it sends its own.
+            // If the primary resigns for a backup that has left the view alone, it relays that backup's VIEW-CHANGE
+            // before its own. Record the resignation here too, so that this replica does not soon resign for the same
+            // backup when it becomes the primary. See tryResignForLoneBackup.
             backupViewChanges()
                     .forEach(earlier ->
                             loneViewChanges.onResignedFor(earlier.statement().replica()));
@@ -407,7 +409,8 @@ public final class ViewChanger {
                 Signed<Request> request = batch.requests().get(i);
                 if (state.registry.isSignedWithCurrentKey(slot.seq, batch, i)
                         && !state.clientTable.isSettled(request.statement())) {
-                    // Compact the request, because it may outlive the rest of its batch by a long time.
+                    // The request shares its memory with the whole message that carried the batch. Queue a copy, or one
+                    // waiting request would keep that message in memory.
                     state.queue.offer(
                             new Signed<>(request.statement().compact(), request.signature()), state.currentTick());
                 }
@@ -470,7 +473,15 @@ public final class ViewChanger {
         }
     }
 
-    /** A STATUS does not suffice, because the other backups need the signed VIEW-CHANGE to start their hold-downs. */
+    /**
+     * Returns whether this primary should resign so that a backup that left the view alone can vote again. If so, it
+     * relays that backup's VIEW-CHANGE.
+     *
+     * <p>A faulty backup could leave every view in order to force one resignation after another. Each replica that sees
+     * the relayed message therefore refuses for some time to resign for the same backup ({@link LoneViewChanges}). For
+     * this reason, a STATUS that reports the view change is not enough. The primary needs a signed message that it can
+     * show to the other backups.
+     */
     private boolean tryResignForLoneBackup(Effects out) {
         for (Signed<ViewChange> vote : backupViewChanges()) {
             if (loneViewChanges.shouldResignFor(vote.statement().replica())) {
@@ -548,9 +559,11 @@ public final class ViewChanger {
         if (ownViewChange != null && ownViewChange.statement().view() > state.view()) {
             long view = ownViewChange.statement().view();
             if (state.members.primary(view) == state.self) {
-                // The replica may already have led that view with a NEW-VIEW that it has lost, so skip the view. Make
-                // this promise before the status changes, because once the rejoin marker is deleted, only the journal
-                // prevents the replica from leading that view again.
+                // The replica may already have led that view with a NEW-VIEW that it has lost. A second, different
+                // NEW-VIEW would be equivocation, so it requests the following view instead. That VIEW-CHANGE must be
+                // journaled before the status changes, because the change deletes the file that marks the replica as
+                // rejoining. In the opposite order, a crash between the two steps would let the replica restart as a
+                // voter and lead the view again.
                 view++;
                 out.add(new Effect.JournalAndSend(buildViewChange(view)));
             }
