@@ -179,6 +179,7 @@ final class SimulatedDoctor implements Simulation.Operator {
                         Map.of(),
                         Optional.empty(),
                         ServiceReport.NONE,
+                        Optional.empty(),
                         Optional.empty());
         return switch (liars.contains(id) ? reporting : Reporting.TRUTHFULLY) {
             case TRUTHFULLY -> result(status, data.votes(), data.evidence(), 0);
@@ -275,7 +276,9 @@ final class SimulatedDoctor implements Simulation.Operator {
                 false,
                 votes,
                 evidence,
-                0);
+                0,
+                false,
+                Map.of());
         return ProbeResult.of(status.id(), "r" + status.id(), report, clockAheadMillis, 0);
     }
 }

@@ -2,7 +2,6 @@ package io.pbft.checkpoint.io;
 
 import java.nio.ByteBuffer;
 import java.nio.ByteOrder;
-import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.Map;
 import java.util.Optional;
@@ -20,9 +19,6 @@ public final class CopyOnWrite {
     /** The file systems that copy on write, by the magic number that statfs reports. */
     private static final Map<Integer, String> FILE_SYSTEMS =
             Map.of(0x9123_683E, BTRFS, 0x2FC1_2FC1, "zfs", 0xCA45_1A4E, "bcachefs", 0x3434, "nilfs2");
-
-    /** Exceeds the size of struct statfs on every platform. */
-    private static final int STATFS_BYTES = 4096;
 
     // From linux/fs.h.
     private static final long FS_IOC_GETFLAGS = 0x8008_6601L;
@@ -42,12 +38,8 @@ public final class CopyOnWrite {
 
     /** Returns the type of the file system if it copies this file on write. Returns empty if the file is unreadable. */
     public static Optional<String> fileSystem(Path path) {
-        // Files.getFileStore would report the hidden file system if two are mounted on one directory.
-        ByteBuffer statfs = ByteBuffer.allocate(STATFS_BYTES).order(ByteOrder.nativeOrder());
-        if (!Files.isReadable(path) || Libc.call("statfs", path, statfs.array()) != 0) {
-            return Optional.empty();
-        }
-        return Optional.ofNullable(FILE_SYSTEMS.get((int) statfs.getLong(0)))
+        return FileSystemType.magicNumber(path)
+                .map(FILE_SYSTEMS::get)
                 .filter(type -> !type.equals(BTRFS) || (readFlags(path) & FS_NOCOW_FL) == 0);
     }
 

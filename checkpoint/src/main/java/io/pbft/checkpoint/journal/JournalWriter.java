@@ -26,7 +26,8 @@ import org.slf4j.LoggerFactory;
  *
  * <p>Without the dedicated thread, groups are written on the thread that runs the completions.
  *
- * <p>Only one thread at a time may add items. {@link #requestNewSegment} and {@link #counters} are thread-safe.
+ * <p>Only one thread at a time may add items. {@link #requestNewSegment}, {@link #counters} and {@link
+ * #pendingWrite} are thread-safe.
  */
 final class JournalWriter {
     private static final Logger LOG = LoggerFactory.getLogger(JournalWriter.class);
@@ -63,6 +64,9 @@ final class JournalWriter {
 
     /** Prevents the file from being closed during a write. Needed only without a dedicated thread. */
     private final Object writeLock = new Object();
+
+    /** The number of the write in progress, or 0. */
+    private volatile long pendingWrite;
 
     private volatile boolean failed;
     private volatile SegmentJournal.Counters counters = new SegmentJournal.Counters(0, 0, 0);
@@ -110,6 +114,10 @@ final class JournalWriter {
 
     SegmentJournal.Counters counters() {
         return counters;
+    }
+
+    long pendingWrite() {
+        return pendingWrite;
     }
 
     boolean hasFailed() {
@@ -235,7 +243,12 @@ final class JournalWriter {
                     before.writes() + 1,
                     before.entries() + segmentWriter.groupEntries(),
                     before.bytes() + segmentWriter.groupBytes());
-            segmentWriter.writeAndSyncGroup();
+            pendingWrite = after.writes();
+            try {
+                segmentWriter.writeAndSyncGroup();
+            } finally {
+                pendingWrite = 0;
+            }
             counters = after;
             callbackExecutor.execute(() -> completions.forEach(Runnable::run));
         }

@@ -417,6 +417,11 @@ public final class SegmentJournal implements Journal {
         return writer.counters();
     }
 
+    /** Returns the number of the write that is waiting for the disk, or 0 if there is none. Thread-safe. */
+    public long pendingWrite() {
+        return writer.pendingWrite();
+    }
+
     /** Writes the queued entries and closes the journal. Idempotent. */
     @Override
     public void close() {

@@ -85,12 +85,16 @@ class SegmentJournalTest {
                     },
                     () -> order.add(0));
             started.await();
+            assertThat(journal.pendingWrite())
+                    .as("signing does not wait for the disk")
+                    .isZero();
             for (int i = 1; i <= 100; i++) {
                 int number = i;
                 journal.append(() -> List.of(entry(Kind.PREPARE, 1 + number, 0, "x")), () -> order.add(number));
             }
             go.countDown();
             appendAndWait(journal, entry(Kind.PREPARE, 500, 0, "last"));
+            assertThat(journal.pendingWrite()).isZero();
             assertThat(journal.counters().entries()).isEqualTo(102);
             assertThat(journal.counters().writes()).isLessThanOrEqualTo(2);
             assertThat(journal.counters().bytes()).isEqualTo(5 + 100 + 4);

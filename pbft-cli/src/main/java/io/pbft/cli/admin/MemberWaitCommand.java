@@ -76,7 +76,10 @@ final class MemberWaitCommand implements Callable<Integer> {
                         .println("No proposal is waiting. To check an earlier proposal, pass its file.");
             }
             boolean isWaiting = awaited.isPresent() && check(session, awaited.get(), stored, true);
-            ClusterConfig active = change.awaitNoPendingPlan(Duration.ofSeconds(seconds));
+            ClusterConfig active = change.awaitNoPendingPlan(
+                    Duration.ofSeconds(seconds),
+                    new LearnerHaltReporter(
+                            session, change.currentConfig(), spec.commandLine().getErr()));
             if (isWaiting) {
                 check(session, awaited.orElseThrow(), stored, false);
             }

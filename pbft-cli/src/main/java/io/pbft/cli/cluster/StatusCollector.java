@@ -11,6 +11,7 @@ import io.pbft.protocol.NodeId;
 import io.pbft.replica.server.ReplicaFolder;
 import io.pbft.replica.server.admin.AdminEndpoint;
 import io.pbft.replica.server.doctor.ClusterHealth;
+import io.pbft.replica.server.status.DiskWatchdog;
 import io.pbft.replica.server.status.ProbeResult;
 import io.pbft.support.CliException;
 import io.pbft.support.cluster.ClientKey;
@@ -73,7 +74,7 @@ public final class StatusCollector {
         return queryViaLocalReplica(ReplicaFolder.of(folder.path(), id));
     }
 
-    /** Prefers the local report of a stuck replica, because the service may block the thread that serves its network. */
+    /** Prefers the local report of a stuck replica, because the service or the disk may block its network thread. */
     private static ClusterHealth probe(ClusterDirectory folder, ClusterConfig cluster, ClientKey key) {
         Map<Integer, ProbeResult> results = new TreeMap<>();
         for (int id : stuckLocalReplicas(folder, cluster)) {
@@ -94,7 +95,9 @@ public final class StatusCollector {
 
     private static List<Integer> stuckLocalReplicas(ClusterDirectory folder, ClusterConfig cluster) {
         return StatusResult.queryLocal(folder, cluster).stream()
-                .filter(local -> local.status() != null && local.requireStatus().stuck() != null)
+                .filter(local -> local.status() != null)
+                .filter(local -> local.requireStatus().stuck() != null
+                        || DiskWatchdog.reportedStall(local.requireStatus()).isPresent())
                 .map(StatusResult::id)
                 .toList();
     }

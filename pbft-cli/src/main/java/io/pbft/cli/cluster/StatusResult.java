@@ -4,6 +4,7 @@ import io.pbft.protocol.ClusterConfig;
 import io.pbft.replica.server.ReplicaFolder;
 import io.pbft.replica.server.ReplicaStatus;
 import io.pbft.replica.server.admin.AdminEndpoint;
+import io.pbft.replica.server.status.DiskWatchdog;
 import io.pbft.replica.server.status.ProbeResult;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -33,6 +34,7 @@ public record StatusResult(int id, @Nullable ReplicaStatus status, String proble
     /** Returns whether the replica works, is still a member and can reach a quorum. */
     public boolean isServing() {
         return isRunning()
+                && DiskWatchdog.reportedStall(requireStatus()).isEmpty()
                 && !List.of("NO_QUORUM", "REMOVED", "STUCK")
                         .contains(requireStatus().state());
     }

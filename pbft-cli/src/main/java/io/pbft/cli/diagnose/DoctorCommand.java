@@ -70,7 +70,7 @@ public final class DoctorCommand implements Callable<Integer> {
     @Option(
             names = "--strict",
             fallbackValue = EnvironmentDefaults.FLAG_VALUE,
-            description = "Also report a rejoined replica's old key, different JDKs, a missing"
+            description = "Also report a rejoined replica's old key, data in memory, different JDKs, a missing"
                     + " size limit and enabled guests.")
     private boolean strict;
 
@@ -114,16 +114,7 @@ public final class DoctorCommand implements Callable<Integer> {
         if (!cluster.charter().exists() && Files.exists(directory.droppedCharterMarker())) {
             findings.add(CharterChecks.dropped(directory.droppedCharterMarker()));
         }
-        List<Finding> risks = new ArrayList<>(StrictChecks.rejoinedReplicas(health.replicas()));
-        StrictChecks.platforms(cluster.quorum(), health.replicas()).ifPresent(risks::add);
-        if (strict) {
-            findings.addAll(risks);
-            StrictChecks.sizeLimit(cluster.quorum(), health.replicas()).ifPresent(findings::add);
-            StrictChecks.guestService(cluster.quorum(), health.replicas()).ifPresent(findings::add);
-        } else {
-            PrintWriter err = spec.commandLine().getErr();
-            risks.forEach(risk -> err.println("Warning: " + risk.what() + " " + risk.how() + " " + risk.todo()));
-        }
+        checkRisks(cluster, health, findings);
         Optional<PrimarySuggestion> suggestion = PrimarySuggestion.of(cluster, health.replicas());
         PrintWriter out = spec.commandLine().getOut();
         if (json) {
@@ -144,6 +135,20 @@ public final class DoctorCommand implements Callable<Integer> {
             return Exit.UNREACHABLE;
         }
         return findings.isEmpty() ? Exit.OK : Exit.NEGATIVE_RESULT;
+    }
+
+    private void checkRisks(ClusterConfig cluster, ClusterHealth health, List<Finding> findings) {
+        List<Finding> risks = new ArrayList<>(StrictChecks.rejoinedReplicas(health.replicas()));
+        StrictChecks.platforms(cluster.quorum(), health.replicas()).ifPresent(risks::add);
+        if (strict) {
+            findings.addAll(risks);
+            findings.addAll(StrictChecks.dataInMemory(health.replicas()));
+            StrictChecks.sizeLimit(cluster.quorum(), health.replicas()).ifPresent(findings::add);
+            StrictChecks.guestService(cluster.quorum(), health.replicas()).ifPresent(findings::add);
+        } else {
+            PrintWriter err = spec.commandLine().getErr();
+            risks.forEach(risk -> err.println("Warning: " + risk.what() + " " + risk.how() + " " + risk.todo()));
+        }
     }
 
     /** Reads the differing calls and keys from a local replica's directory, because a status contains no user data. */
@@ -393,7 +398,9 @@ public final class DoctorCommand implements Callable<Integer> {
             out.println("  remedy     " + withDirectory(finding.todo(), directory));
         }
         if (findings.isEmpty()) {
-            out.println("Nothing is wrong.");
+            boolean hasNotes =
+                    health.margin() != null && !health.margin().notes().isEmpty();
+            out.println(hasNotes ? "There is no finding, but not all votes are confirmed." : "Nothing is wrong.");
         }
     }
 }

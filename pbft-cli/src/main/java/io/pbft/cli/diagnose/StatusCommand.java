@@ -17,12 +17,14 @@ import io.pbft.replica.TransferReport;
 import io.pbft.replica.server.ReplicaStatus;
 import io.pbft.replica.server.doctor.ClusterHealth;
 import io.pbft.replica.server.doctor.Margin;
+import io.pbft.replica.server.status.DiskWatchdog;
 import io.pbft.replica.text.PlainText;
 import io.pbft.support.CliException;
 import io.pbft.support.Exit;
 import io.pbft.support.text.Json;
 import io.pbft.support.text.Phrases;
 import java.io.PrintWriter;
+import java.util.ArrayList;
 import java.util.Collections;
 import java.util.List;
 import java.util.Locale;
@@ -54,7 +56,11 @@ import picocli.CommandLine.Spec;
             "log       sequence numbers with messages in the replica's log"
         })
 public final class StatusCommand implements Callable<Integer> {
-    private static final String ROW_FORMAT = "%-8s %-8s %-12s %6s %10s %10s %6s %6s  %-16s %8s  %s";
+    private static final int STATE_WIDTH_MIN = 12;
+
+    /** A faulty replica can report a state of any length. */
+    private static final int STATE_WIDTH_MAX = 32;
+
     private static final int STACK_FRAMES_MAX = 12;
 
     @Spec
@@ -95,7 +101,7 @@ public final class StatusCommand implements Callable<Integer> {
             Json.print(
                     out, toJson(quorum, rows).put("preferredPrimary", preferred).putPOJO("margin", health.margin()));
         } else {
-            printTable(cluster, rows, out);
+            printTable(cluster, rows, Objects.requireNonNull(health.margin()), out);
             services(quorum, rows).stream()
                     .filter(service -> !service.kind().equals(ServiceReport.BUILT_IN))
                     .forEach(service -> out.println(ServiceListing.describe(service)));
@@ -247,10 +253,30 @@ public final class StatusCommand implements Callable<Integer> {
                 + System.lineSeparator() + "         from " + transfer.sourcesInWords();
     }
 
-    private static void printTable(ClusterConfig cluster, List<StatusResult> rows, PrintWriter out) {
+    /** A replica's own claim that it is normal is shown only if nothing contradicts it. */
+    private static String describeState(StatusResult row, Margin margin) {
+        ReplicaStatus status = row.requireStatus();
+        List<String> words = new ArrayList<>();
+        if (!status.state().equals("NORMAL")) {
+            words.add(PlainText.toLowerCaseWords(status.state()));
+        }
+        DiskWatchdog.reportedStall(status).ifPresent(stall -> words.add("disk stalled"));
+        margin.verdicts().stream()
+                .filter(verdict -> verdict.replica() == row.id())
+                .forEach(verdict ->
+                        words.add(PlainText.toLowerCaseWords(verdict.kind().name())));
+        return words.isEmpty() ? "normal" : String.join(", ", words);
+    }
+
+    private static void printTable(ClusterConfig cluster, List<StatusResult> rows, Margin margin, PrintWriter out) {
+        int stateWidth = rows.stream()
+                .filter(row -> row.status() != null)
+                .mapToInt(row -> Math.min(describeState(row, margin).length(), STATE_WIDTH_MAX))
+                .reduce(STATE_WIDTH_MIN, Math::max);
+        String rowFormat = "%-8s %-8s %-" + stateWidth + "s %6s %10s %10s %6s %6s  %-16s %8s  %s";
         out.println(String.format(
                 Locale.ROOT,
-                ROW_FORMAT,
+                rowFormat,
                 "replica",
                 "role",
                 "state",
@@ -272,10 +298,10 @@ public final class StatusCommand implements Callable<Integer> {
             }
             out.println(String.format(
                     Locale.ROOT,
-                    ROW_FORMAT,
+                    rowFormat,
                     row.id(),
                     status.role(),
-                    PlainText.toLowerCaseWords(status.state()),
+                    describeState(row, margin),
                     status.view(),
                     status.lastExecuted(),
                     status.stableCheckpoint(),

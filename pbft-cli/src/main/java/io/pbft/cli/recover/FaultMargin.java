@@ -36,6 +36,7 @@ record FaultMargin(ClusterConfig cluster, List<ProbeResult> peers) {
      */
     List<Integer> votingPeers() {
         return peers.stream()
+                .filter(peer -> !peer.reportsStalledDisk())
                 .filter(peer -> usableStatus(peer)
                         .filter(status ->
                                 status.era() == cluster.era().number() && VOTING_STATES.contains(status.state()))

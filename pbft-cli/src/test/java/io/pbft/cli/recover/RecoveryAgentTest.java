@@ -289,6 +289,16 @@ class RecoveryAgentTest {
         assertThat(calls).isEmpty();
     }
 
+    @Test
+    void replicaIsNotStoppedWhileTheDiskOfANeededPeerHasStalled() throws Exception {
+        create(4);
+        commits = false;
+        concerns = "[{\"kind\": \"DISK_STALLED\", \"replica\": 1, \"amount\": 20}]";
+
+        assertThatThrownBy(() -> agent().runDueWork()).hasMessageContaining("no fault margin");
+        assertThat(calls).isEmpty();
+    }
+
     @ParameterizedTest
     @CsvSource({"4, 1", "7, 2"})
     void faultyReplicasCannotPostponeTheirOwnRecovery(int replicas, int faulty) throws Exception {
@@ -710,8 +720,8 @@ class RecoveryAgentTest {
         }
 
         private ProbeResult report(int id, String state, long era, List<Integer> connected) {
-            ReplicaStatus status = ReplicaStatus.parse("{\"state\": \"" + state + "\", \"era\": " + era
-                    + ", \"connectedReplicas\": " + connected + ", \"concerns\": " + concerns + "}");
+            ReplicaStatus status = ReplicaStatus.parse("{\"id\": " + id + ", \"state\": \"" + state + "\", \"era\": "
+                    + era + ", \"connectedReplicas\": " + connected + ", \"concerns\": " + concerns + "}");
             return ProbeResult.of(id, "", new HealthReport(status, true, "", "", 0, 0, List.of()), 0, 0);
         }
 

@@ -33,7 +33,9 @@ class ThrowawayClusterIT {
             up.awaitErr(line -> line.contains(verdict));
             up.awaitErr(line -> line.contains("cannot lose another replica"));
 
-            assertThat(ClusterFixture.run("status", "--dir", dir)).contains(verdict, "cannot lose another replica");
+            assertThat(ClusterFixture.run("status", "--dir", dir))
+                    .contains(verdict, "cannot lose another replica")
+                    .containsPattern("(?m)^2 +backup +not contributing +\\d");
             assertThat(CommandRun.of("doctor", "--dir", dir, "--json").out())
                     .contains("REPLICA_NOT_CONTRIBUTING", "\"spare\":0");
             assertThat(CommandRun.of("ok-to-stop", "--dir", dir, 3, "--timeout", 2)
@@ -64,7 +66,8 @@ class ThrowawayClusterIT {
             }
             up.awaitErr(line -> line.contains("Replica 0 is proven faulty"));
             assertThat(ClusterFixture.run("status", "--dir", dir))
-                    .contains("Replica 0 is proven faulty. It signed two conflicting");
+                    .contains("Replica 0 is proven faulty. It signed two conflicting")
+                    .containsPattern("(?m)^0 +\\w+ +(view change, )?proven faulty +\\d");
             up.handle().destroy();
             PbftProcess.Result result = up.result();
             assertThat(result.exit()).as(result.err()).isZero();
@@ -79,17 +82,17 @@ class ThrowawayClusterIT {
     @Test
     void attackFileSeesTheTrafficOfARealReplicaAndCrashesItWithItsLine(@TempDir Path temp) throws Exception {
         Path file = Files.writeString(temp.resolve("my, attack.java"), """
-                import io.pbft.simulator.adversary.*;
-                class Mine implements Attack {
-                    public boolean onReceive(io.pbft.protocol.NodeId from, Message m, FaultyReplica r) {
-                        if (m.contents().stream().anyMatch(Mine::isGreeting)) r.broadcast(m.withSeq(-1));
-                        return true;
-                    }
-                    static boolean isGreeting(Message request) {
-                        return request.payloads().stream().anyMatch(bytes -> bytes.toUtf8().endsWith("hello"));
-                    }
+            import io.pbft.simulator.adversary.*;
+            class Mine implements Attack {
+                public boolean onReceive(io.pbft.protocol.NodeId from, Message m, FaultyReplica r) {
+                    if (m.contents().stream().anyMatch(Mine::isGreeting)) r.broadcast(m.withSeq(-1));
+                    return true;
                 }
-                """);
+                static boolean isGreeting(Message request) {
+                    return request.payloads().stream().anyMatch(bytes -> bytes.toUtf8().endsWith("hello"));
+                }
+            }
+            """);
         try (PbftProcess up = PbftProcess.start("up", "--byzantine", "3=" + file)) {
             String ready = up.awaitErr(line -> line.contains("4 replicas are up"));
             String dir = ready.replaceFirst(".* --dir (.*) greeting hello", "$1");

@@ -41,7 +41,9 @@ public record Concern(Kind kind, int replica, long amount) {
          */
         REPLIES_HELD,
         /** The reporting replica cannot finish its repair until this member has accepted it. */
-        REPAIR_AWAITS
+        REPAIR_AWAITS,
+        /** One write to the reporting replica's journal has not completed. The amount is its age in seconds. */
+        DISK_STALLED
     }
 
     /** Returns a human-readable description. */
@@ -62,6 +64,8 @@ public record Concern(Kind kind, int replica, long amount) {
                         + ", and no state has a quorum";
             case REPLIES_HELD -> "replica " + replica + " holds its replies because of a divergence";
             case REPAIR_AWAITS -> "the repair is waiting until replica " + replica + " accepts it";
+            case DISK_STALLED ->
+                "the disk of replica " + replica + " has not completed a journal write for " + amount + " s";
             case SLOW -> "replica " + replica + " was slow as the primary of view " + Era.text(amount);
             case AWAITED -> "replica " + replica + " is to join, and has not said that it has the state";
         };

@@ -56,7 +56,7 @@ class PageTest {
         HealthReport own = seen.get(0).news();
         assertThat(own).isNotNull();
         RecentEvents events = new RecentEvents();
-        events.add(true, "<b>event</b> stays text");
+        events.add(true, "LOG_LINE", "<b>event</b> stays text");
         AtomicInteger batches = new AtomicInteger();
         Supplier<JsonNode> activity = () -> JsonNodeFactory.instance
                 .objectNode()
@@ -128,7 +128,8 @@ class PageTest {
                 .contains("Replica 3 is unreachable.")
                 .contains("class=\"warn\"><b>Degraded: </b>", "<code>REPLICA_UNREACHABLE</code>")
                 .contains("1,234,567", "1,099.5 GB", "<b id=\"latency\">25</b>", "&lt;b&gt;event&lt;/b&gt; stays text")
-                .contains("&lt;i&gt;text&lt;/i&gt; stays text", "<div id=\"charter\" hidden");
+                .contains(">not ready: &lt;i&gt;text&lt;/i&gt; stays text", "<div id=\"charter\" hidden")
+                .doesNotContain("LOG_LINE");
         seen.set(2, ProbeResult.unreachable(2, "host2:7000", "there is no connection with it"));
         List<Descriptor> founders = List.of(founder("acme"), founder("birch"));
         assertThat(look(seen, Genesis.build(founders, 2, cluster.parameters())))

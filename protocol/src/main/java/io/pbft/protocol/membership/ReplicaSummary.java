@@ -88,6 +88,7 @@ public record ReplicaSummary(
             return Optional.empty();
         }
         boolean serving = !status.hasNonNull("halted")
+                && !status.path("concerns").findValuesAsText("kind").contains("DISK_STALLED")
                 && !NOT_SERVING_STATES.contains(status.path("state").asText());
         List<String> features = new ArrayList<>();
         reply.path("versions").path("features").forEach(feature -> features.add(feature.asText()));

@@ -31,6 +31,8 @@ class ReplicaSummaryTest {
                 .contains(notServing);
         assertThat(decode("{'status':{'state':'NO_QUORUM'}}", 7)).contains(notServing);
         assertThat(decode("{'status':{'state':'STUCK'}}", 7)).contains(notServing);
+        assertThat(decode("{'status':{'state':'NORMAL','concerns':[{'kind':'DISK_STALLED'}]}}", 7))
+                .contains(notServing);
     }
 
     @Test

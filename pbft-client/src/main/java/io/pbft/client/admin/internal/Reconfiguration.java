@@ -274,9 +274,15 @@ public final class Reconfiguration {
 
     /** Waits until no change is pending or committed, and returns the active configuration. */
     public ClusterConfig awaitNoPendingPlan(Duration timeout) {
+        return awaitNoPendingPlan(timeout, () -> {});
+    }
+
+    /** @param onPending runs after each poll that finds the change still pending */
+    public ClusterConfig awaitNoPendingPlan(Duration timeout, Runnable onPending) {
         PollingBackoff poll = newBackoff();
         AdminResult.EraStatus now = eraStatus;
         while (now.waitingPlan().isPresent() || now.boundary() > 0) {
+            onPending.run();
             if (!poll.awaitNextAttempt(timeout)) {
                 throw new AdminException(
                         Reason.OUTCOME_UNKNOWN,

@@ -11,7 +11,7 @@ import java.util.List;
 public final class RecentEvents {
     static final int EVENTS_MAX = 50;
 
-    private record Event(long timeMillis, boolean warning, String text) {}
+    private record Event(long timeMillis, boolean warning, String text, String sentence) {}
 
     /** Newest first. */
     @GuardedBy("this")
@@ -20,9 +20,14 @@ public final class RecentEvents {
     /** Creates an empty history. */
     public RecentEvents() {}
 
-    /** Records an event at the current time, and discards the oldest one if the history is full. */
-    public synchronized void add(boolean warning, String text) {
-        events.addFirst(new Event(System.currentTimeMillis(), warning, text));
+    /**
+     * Records an event at the current time, and discards the oldest one if the history is full.
+     *
+     * @param text the short form, which programs may match
+     * @param sentence the form that the status page shows
+     */
+    public synchronized void add(boolean warning, String text, String sentence) {
+        events.addFirst(new Event(System.currentTimeMillis(), warning, text, sentence));
         trim();
     }
 
@@ -42,7 +47,8 @@ public final class RecentEvents {
             list.addObject()
                     .put("timeMillis", event.timeMillis())
                     .put("warning", event.warning())
-                    .put("text", event.text());
+                    .put("text", event.text())
+                    .put("sentence", event.sentence());
         }
         return list;
     }

@@ -3,6 +3,7 @@ package io.pbft.replica.server.doctor;
 import io.pbft.protocol.Quorum;
 import io.pbft.replica.StuckCall;
 import io.pbft.replica.server.doctor.Finding.Kind;
+import io.pbft.replica.server.status.DiskWatchdog;
 import io.pbft.replica.server.status.ProbeResult;
 import java.util.ArrayList;
 import java.util.Collections;
@@ -18,8 +19,9 @@ import java.util.stream.Collectors;
 /** Produces findings for replicas that are unreachable, halted or disconnected from each other. Not thread-safe. */
 final class AvailabilityChecks {
     /** A replica with a single thread cannot report over the network that it is stuck. */
-    static final String STUCK_HINT = "On one or two CPUs, a stuck service also blocks the replica's network."
-            + " To detect that, run pbft doctor on the replica's machine.";
+    static final String STUCK_HINT =
+            "On one or two CPUs, a stuck service or a hung disk also blocks the replica's network."
+                    + " To detect that, run pbft doctor on the replica's machine.";
 
     private static final int STACK_FRAMES_MAX = 12;
 
@@ -34,11 +36,27 @@ final class AvailabilityChecks {
         return absences.findings;
     }
 
-    /** Returns findings for the replicas that are stuck in a service. They block the cluster if no quorum remains. */
-    static List<Finding> checkStuckServices(Quorum quorum, List<ProbeResult> all) {
-        List<ProbeResult> stuck = all.stream().filter(ProbeResult::reportsStuck).toList();
+    /** Returns findings for the replicas that wait for a service or a disk. They block the cluster if no quorum remains. */
+    static List<Finding> checkStuckReplicas(Quorum quorum, List<ProbeResult> all) {
+        List<ProbeResult> stuck = all.stream()
+                .filter(seen -> seen.reportsStuck() || seen.reportsStalledDisk())
+                .toList();
         boolean blocks = quorum.replicas() - stuck.size() < quorum.quorum();
-        return stuck.stream().map(seen -> stuckFinding(seen, blocks)).toList();
+        return stuck.stream()
+                .map(seen -> seen.reportsStalledDisk() ? diskFinding(seen, blocks) : stuckFinding(seen, blocks))
+                .toList();
+    }
+
+    private static Finding diskFinding(ProbeResult seen, boolean blocks) {
+        return new Finding(
+                blocks,
+                Kind.DISK_STALLED.summary(seen.id()),
+                "It reports that "
+                        + DiskWatchdog.reportedStall(Diagnosis.status(seen))
+                                .orElseThrow()
+                                .text() + ".",
+                "Check the volume of its data directory and the kernel log (journalctl -k). The replica continues when"
+                        + " the write completes, so keep the directory and do not rejoin.");
     }
 
     private static Finding stuckFinding(ProbeResult seen, boolean blocks) {
@@ -100,7 +118,7 @@ final class AvailabilityChecks {
         return switch (seen.problem()) {
             case ProbeResult.UNRESPONSIVE ->
                 "On its machine, find the process on that port (ss -ltnp). If it is paused, resume it"
-                        + " with kill -CONT PID. Otherwise give it more memory or CPU. " + STUCK_HINT;
+                        + " with kill -CONT PID. Otherwise check its disk, memory and CPU. " + STUCK_HINT;
             case ProbeResult.CONNECT_TIMED_OUT ->
                 "Start its machine, or allow connections to " + seen.address()
                         + " in the firewall. The replica itself may be healthy.";

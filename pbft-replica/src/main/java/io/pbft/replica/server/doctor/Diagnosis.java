@@ -17,7 +17,6 @@ import io.pbft.replica.server.status.Readiness;
 import io.pbft.replica.server.status.SettingsStatus;
 import java.time.Instant;
 import java.util.ArrayList;
-import java.util.Collections;
 import java.util.Comparator;
 import java.util.List;
 import java.util.Map;
@@ -34,7 +33,7 @@ public final class Diagnosis {
     public static final String SERVICE_HINT = " If the cluster runs your own jars, add --service with their location.";
 
     /** Replaces a ban on restarts, because the remedy of a different finding may require one. */
-    private static final String STOP_HINT = " Before you stop a voting replica, run: pbft ok-to-stop --dir D ID";
+    static final String STOP_HINT = " Before you stop a voting replica, run: pbft ok-to-stop --dir D ID";
 
     private static final long FREE_BYTES_MIN = 1L << 30;
 
@@ -70,10 +69,10 @@ public final class Diagnosis {
         this.runningReplicas = running(probes);
     }
 
-    /** Leaves out a stuck replica, because the rest of its status is out of date. */
+    /** Leaves out a replica that waits for a service or its disk, because the rest of its status may be out of date. */
     static List<ProbeResult> running(List<ProbeResult> probes) {
         return probes.stream()
-                .filter(seen -> seen.reportsRunning() && !seen.reportsStuck())
+                .filter(seen -> seen.reportsRunning() && !seen.reportsStuck() && !seen.reportsStalledDisk())
                 .toList();
     }
 
@@ -84,7 +83,7 @@ public final class Diagnosis {
             diagnosis.reportTimeouts();
             return List.copyOf(diagnosis.findings);
         }
-        diagnosis.findings.addAll(AvailabilityChecks.checkStuckServices(cluster.quorum(), all));
+        diagnosis.findings.addAll(AvailabilityChecks.checkStuckReplicas(cluster.quorum(), all));
         diagnosis.checkQuorum();
         boolean statesDiffer = DivergenceChecks.isReported(cluster.quorum(), diagnosis.runningReplicas);
         diagnosis.findings.addAll(MarginChecks.of(cluster.quorum(), margin, diagnosis.runningReplicas, statesDiffer));
@@ -97,7 +96,7 @@ public final class Diagnosis {
         diagnosis.checkLagAndVersions();
         diagnosis.checkDivergence();
         diagnosis.checkStateSize();
-        diagnosis.checkLearners();
+        diagnosis.findings.addAll(LearnerChecks.of(cluster.quorum(), all));
         diagnosis.checkRenewals(cluster.era());
         diagnosis.runningReplicas.forEach(seen -> diagnosis.findings.addAll(LedgerChecks.of(seen)));
         diagnosis.findings.addAll(PeerReportChecks.of(cluster, diagnosis.runningReplicas));
@@ -183,15 +182,15 @@ public final class Diagnosis {
     }
 
     static boolean isVoting(ProbeResult seen) {
-        return seen.reportsRunning() && status(seen).state().equals("NORMAL");
+        return isAbleToVote(seen) && status(seen).state().equals("NORMAL");
     }
 
     /** Returns whether the replica would vote if it had a quorum. */
     static boolean isAbleToVote(ProbeResult seen) {
-        return isVoting(seen)
-                || (seen.reportsRunning()
-                        && List.of(Readiness.NO_QUORUM, "VIEW_CHANGE")
-                                .contains(status(seen).state()));
+        return seen.reportsRunning()
+                && !seen.reportsStalledDisk()
+                && List.of("NORMAL", Readiness.NO_QUORUM, "VIEW_CHANGE")
+                        .contains(status(seen).state());
     }
 
     private boolean isConnectedToQuorum(ProbeResult seen) {
@@ -215,6 +214,7 @@ public final class Diagnosis {
         long silent = probes.stream().filter(ProbeResult::silent).count();
         long up = probes.stream().filter(Diagnosis::isAbleToVote).count();
         if (voting + silent < quorum.quorum()) {
+            List<Integer> down = idsNotMatching(Diagnosis::isAbleToVote);
             boolean cut = up >= quorum.quorum();
             boolean leaderless = cut && runningReplicas.stream().allMatch(this::isConnectedToQuorum);
             String leaderlessRemedy = doStatesDiffer(quorum, probes)
@@ -232,8 +232,10 @@ public final class Diagnosis {
                             ? up + " replicas are running, but "
                                     + (leaderless ? "they have no primary." : "they cannot reach each other.")
                             : "A quorum needs " + quorum.quorum() + " of " + quorum.replicas()
-                                    + " replicas. Unavailable: "
-                                    + formatIdsNotMatching(Diagnosis::isAbleToVote) + ".",
+                                    + " replicas."
+                                    + (down.isEmpty()
+                                            ? ""
+                                            : " The cluster lacks the votes of " + nameReplicas(down) + "."),
                     leaderless
                             ? leaderlessRemedy
                             : cut
@@ -243,28 +245,35 @@ public final class Diagnosis {
                 && silent == 0
                 && quorum.quorum() < quorum.replicas()
                 && !doStatesDiffer(quorum, probes)) {
-            String excluded = formatIdsNotMatching(seen -> margin.voters().contains(seen.id()));
+            List<Integer> excluded = idsNotMatching(seen -> margin.voters().contains(seen.id()));
             addFinding(
                     false,
                     Kind.NO_FAULT_MARGIN.summary(),
                     Stream.concat(
                                     excluded.isEmpty()
                                             ? Stream.empty()
-                                            : Stream.of("Not counted as voting: " + excluded + "."),
+                                            : Stream.of("The margin does not count " + nameReplicas(excluded)
+                                                    + " as voting."),
                                     margin.doubts().stream().map(Margin.Doubt::describe))
                             .collect(Collectors.joining(" ")),
                     (excluded.isEmpty()
                                     ? "Check both ends of each doubted link."
-                                    : "Resolve the findings for these replicas.")
+                                    : "Resolve the findings for " + nameReplicas(excluded) + ".")
                             + STOP_HINT);
         }
     }
 
-    private String formatIdsNotMatching(Predicate<ProbeResult> condition) {
+    private List<Integer> idsNotMatching(Predicate<ProbeResult> condition) {
         return probes.stream()
                 .filter(seen -> !condition.test(seen) && !seen.silent())
-                .map(seen -> Integer.toString(seen.id()))
-                .collect(Collectors.joining(", "));
+                .map(ProbeResult::id)
+                .toList();
+    }
+
+    /** Returns a phrase such as "replica 0" or "replicas 0, 2 and 3". */
+    static String nameReplicas(List<Integer> ids) {
+        String list = ids.stream().map(String::valueOf).collect(Collectors.joining(", "));
+        return (ids.size() == 1 ? "replica " : "replicas ") + list.replaceFirst(", (\\d+)$", " and $1");
     }
 
     private String quorumRemedy(long up) {
@@ -568,26 +577,5 @@ public final class Diagnosis {
                         "Read the log of its agent: journalctl -u pbft-recover@" + agent.replica());
             }
         }
-    }
-
-    /** The set of learners is replicated state, so all correct replicas report the same ones. */
-    private void checkLearners() {
-        List<Integer> reported = runningReplicas.stream()
-                .flatMap(seen -> seen.concerns(Concern.Kind.AWAITED).stream()
-                        .map(Concern::replica)
-                        .distinct())
-                .toList();
-        reported.stream()
-                .distinct()
-                .filter(replica -> Collections.frequency(reported, replica) >= quorum.weak())
-                .sorted()
-                .forEach(replica -> addFinding(
-                        false,
-                        Kind.LEARNER_NOT_READY.summary(replica),
-                        "It was added as a learner and has not yet reported that it is ready.",
-                        "Start it on its machine: pbft replica --dir D --id " + replica
-                                + "." + SERVICE_HINT
-                                + " If it is already running, wait. To cancel the addition, run: pbft"
-                                + " member remove --dir D " + replica));
     }
 }

@@ -74,18 +74,18 @@ public record Margin(
                                 + "."))
                 .toList();
         List<Integer> unobserved = ids.stream()
-                .filter(id ->
-                        voters.stream().anyMatch(seen -> seen.id() != id && !hasObserved(seen, id, MessageType.COMMIT)))
+                .filter(id -> voters.stream().anyMatch(seen -> seen.id() != id && !hasObservedCommit(seen, id)))
                 .toList();
         int spare = largestGroup(ids, doubts, cluster.quorum().quorum()).size()
                 - cluster.quorum().quorum();
         return new Margin(Math.max(-1, spare), ids, verdicts, doubts, unobserved);
     }
 
-    static boolean hasObserved(ProbeResult reporter, int peer, MessageType type) {
+    private static boolean hasObservedCommit(ProbeResult reporter, int peer) {
         VoteReport votes = Objects.requireNonNull(reporter.news()).votes();
         return votes != null
-                && votes.observations().stream().anyMatch(each -> each.peer() == peer && each.type() == type);
+                && votes.observations().stream()
+                        .anyMatch(each -> each.peer() == peer && each.type() == MessageType.COMMIT);
     }
 
     /**
@@ -118,8 +118,8 @@ public record Margin(
     public List<String> notes() {
         Stream<String> missing = unobserved.isEmpty() || !doubts.isEmpty()
                 ? Stream.empty()
-                : Stream.of("Not all peers have observed the votes of replicas " + unobserved + ", because nothing was"
-                        + " ordered since a restart, or because a release before 0.8.0 reports no observations.");
+                : Stream.of("Not all peers report a COMMIT from " + Diagnosis.nameReplicas(unobserved)
+                        + ". To test the votes, run pbft ok-to-stop.");
         return Stream.concat(doubts.stream().map(Doubt::describe), missing).toList();
     }
 }

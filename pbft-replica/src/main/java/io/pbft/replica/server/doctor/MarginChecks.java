@@ -52,7 +52,7 @@ final class MarginChecks {
                         verdict.how(),
                         "This does not prove that it is faulty. A service that is not deterministic has the same"
                                 + " effect, and will stop the cluster if more replicas differ. To see the operation"
-                                + " behind an OUTCOME, run pbft doctor  on a replica's machine as the replica's user."
+                                + " behind an OUTCOME, run pbft doctor on a replica's machine as the replica's user."
                                 + " Compare the replica's jars, JDK and settings with those of its peers. The finding"
                                 + " clears ten minutes after the last different vote.")
                 : new Finding(

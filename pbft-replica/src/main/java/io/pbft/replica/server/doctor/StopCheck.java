@@ -77,7 +77,7 @@ public record StopCheck(Answer answer, List<String> reasons, List<String> notObs
                             .toList(),
                     others.stream().filter(seen -> !isOlderRelease(seen)).count() >= quorum);
         }
-        return new StopCheck(Answer.YES, List.of(), notObserved(voters, group), false);
+        return new StopCheck(Answer.YES, List.of(), notObserved(voters, group, fromSeq), false);
     }
 
     private static StopCheck notYes(Answer answer, List<String> reasons, boolean mayChange) {
@@ -147,17 +147,24 @@ public record StopCheck(Answer answer, List<String> reasons, List<String> notObs
         return unseen.stream().map(peer -> new Doubt(seen.id(), peer, reason));
     }
 
-    private static List<String> notObserved(List<ProbeResult> voters, List<Integer> group) {
-        boolean hasCheckpoints = voters.stream()
-                .filter(seen -> group.contains(seen.id()))
-                .allMatch(seen -> group.stream()
-                        .allMatch(peer -> peer == seen.id() || Margin.hasObserved(seen, peer, MessageType.CHECKPOINT)));
-        List<String> all = List.of(
-                "CHECKPOINT votes",
+    /** Lists a type of vote unless it matched on every link of the group during this check. */
+    private static List<String> notObserved(List<ProbeResult> voters, List<Integer> group, long fromSeq) {
+        Stream<String> votes = VoteReport.TYPES.stream()
+                .filter(type -> !voters.stream()
+                        .filter(seen -> group.contains(seen.id()))
+                        .allMatch(seen -> hasMatches(seen, group, type, fromSeq)))
+                .map(type -> type + " votes");
+        Stream<String> others = Stream.of(
                 "a view change",
                 "a state transfer",
                 "replies to clients",
                 "the signatures of votes that arrived after a quorum");
-        return all.subList(hasCheckpoints ? 1 : 0, all.size());
+        return Stream.concat(votes, others).toList();
+    }
+
+    private static boolean hasMatches(ProbeResult seen, List<Integer> peers, MessageType type, long fromSeq) {
+        VoteReport votes = Objects.requireNonNull(seen.news()).votes();
+        return votes != null
+                && peers.stream().allMatch(peer -> peer == seen.id() || votes.hasMatch(peer, type, fromSeq));
     }
 }

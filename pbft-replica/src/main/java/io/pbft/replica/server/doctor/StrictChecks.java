@@ -32,6 +32,19 @@ public final class StrictChecks {
                 .toList();
     }
 
+    public static List<Finding> dataInMemory(List<ProbeResult> probes) {
+        return probes.stream()
+                .filter(seen -> seen.news() != null && seen.news().dataInMemory())
+                .map(seen -> new Finding(
+                        false,
+                        Finding.Kind.DATA_IN_MEMORY.summary(seen.id()),
+                        "It reports that its journal or state is on tmpfs or ramfs.",
+                        "Stop the replica, and move its whole data directory to a disk. If stopping its container"
+                                + " erases the directory, the replica must rejoin, so move one replica at a time."
+                                + Diagnosis.STOP_HINT))
+                .toList();
+    }
+
     /** Compares the JDKs if the cluster runs a jar. The reports cannot be verified, so the finding blames no replica. */
     public static Optional<Finding> platforms(Quorum quorum, List<ProbeResult> probes) {
         List<ServiceReport> reports = new ArrayList<>();

@@ -27,7 +27,7 @@ final class CoreEventLog {
                         : "");
         LOG.atLevel(level).log("replica {}: {}", replica, text);
         if (notable) {
-            recent.add(level == Level.WARN, text);
+            recent.add(level == Level.WARN, text, EventSentences.of(note, members) + ".");
         }
     }
 

@@ -1,5 +1,6 @@
 package io.pbft.replica.server.runtime;
 
+import io.pbft.checkpoint.journal.SegmentJournal;
 import io.pbft.replica.core.Input;
 import io.pbft.replica.core.ReplicaReport;
 import io.pbft.replica.driver.ReplicaDriver;
@@ -12,6 +13,7 @@ import io.pbft.replica.server.disk.CertifiedCheckpoint;
 import io.pbft.replica.server.doctor.ClusterHealth;
 import io.pbft.replica.server.net.Admission;
 import io.pbft.replica.server.status.ClusterMonitor;
+import io.pbft.replica.server.status.DiskWatchdog;
 import io.pbft.replica.server.status.SettingsStatus;
 import io.pbft.transport.Transport;
 import java.net.InetSocketAddress;
@@ -23,6 +25,7 @@ final class EraMonitoring {
     private final CoreLoop loop;
     private final EraStorage eraStorage;
     private final PeerConfigTracker peerConfigs;
+    private final DiskWatchdog diskWatchdog;
     private final ServerMetrics metrics;
     private final ClusterMonitor clusterMonitor;
     private final AdminEndpoint.Sources adminSources;
@@ -37,6 +40,10 @@ final class EraMonitoring {
         this.loop = loop;
         this.eraStorage = eraStorage;
         this.peerConfigs = peerConfigs;
+        this.diskWatchdog = new DiskWatchdog(
+                context.id,
+                context.directory.journal(),
+                eraStorage.openStores().journal() instanceof SegmentJournal journal ? journal::pendingWrite : () -> 0);
         this.metrics = context.resources.add(new ServerMetrics(
                 loop::report,
                 loop::transferReport,
@@ -67,6 +74,7 @@ final class EraMonitoring {
         metrics.registerClusterMetrics(context.cluster, context.id, clusterMonitor);
         metrics.registerStuckMetrics(context.watchdog::stuckCall);
         context.ledger.ifPresent(ledger -> metrics.registerLedgerMetrics(ledger::status));
+        context.watchdog.watch(diskWatchdog);
         clusterMonitor.start(listenAddress);
     }
 
@@ -94,7 +102,8 @@ final class EraMonitoring {
                         context.driver().jars(),
                         context.driver().jarRules(),
                         context.driver().featureLevel()),
-                context.watchdog.stuckCall());
+                context.watchdog.stuckCall(),
+                diskWatchdog.concern());
     }
 
     /** A replica that lost its journal has no bound until it has rejoined. Its stable checkpoint then covers the lost COMMITs. */

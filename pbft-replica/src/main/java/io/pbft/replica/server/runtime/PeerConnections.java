@@ -67,7 +67,11 @@ final class PeerConnections {
         boolean changed =
                 up ? context.connectedMembers.add(peer.index()) : context.connectedMembers.remove(peer.index());
         if (changed) {
-            context.recentEvents.add(!up, (up ? "Connected to replica " : "Disconnected from replica ") + peer.index());
+            context.recentEvents.add(
+                    !up,
+                    (up ? "Connected to replica " : "Disconnected from replica ") + peer.index(),
+                    "This replica " + (up ? "connected to" : "lost its connection to") + " replica " + peer.index()
+                            + ".");
         }
         LOG.debug("replica {}: the connection to {} is {}", context.id, peer, up ? "up" : "down");
         context.submit(new Input.ConnectionChanged(peer.index(), up));

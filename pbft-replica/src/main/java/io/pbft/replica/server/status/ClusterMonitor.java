@@ -2,14 +2,17 @@ package io.pbft.replica.server.status;
 
 import io.pbft.checkpoint.StorageFailure;
 import io.pbft.checkpoint.durable.LmdbStateStore;
+import io.pbft.checkpoint.io.FileSystemType;
 import io.pbft.crypto.Bytes;
 import io.pbft.protocol.ClusterConfig;
 import io.pbft.protocol.Link;
 import io.pbft.protocol.NodeId;
 import io.pbft.protocol.Quorum;
+import io.pbft.protocol.membership.ServiceReport;
 import io.pbft.protocol.membership.Succession;
 import io.pbft.protocol.proof.EraProofChain;
 import io.pbft.protocol.wire.Addresses;
+import io.pbft.replica.core.Concern;
 import io.pbft.replica.core.ExecutionParameters;
 import io.pbft.replica.outcome.DivergentBatch;
 import io.pbft.replica.server.ReplicaFolder;
@@ -47,6 +50,7 @@ import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
 import java.util.function.LongSupplier;
 import java.util.function.Supplier;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -88,6 +92,7 @@ public final class ClusterMonitor implements AutoCloseable {
     private final ClusterConfig cluster;
     private final long registryActivationSeq;
     private final String copyOnWrite;
+    private final boolean dataInMemory;
     private final ServiceIdentity service;
     private final ReplacedPrimaries replacedPrimaries;
     private final AbuseTracker abuseTracker;
@@ -138,6 +143,8 @@ public final class ClusterMonitor implements AutoCloseable {
         this.cluster = cluster;
         this.service = ServiceIdentity.read(new ReplicaFolder(directory));
         this.copyOnWrite = LmdbStateStore.copyOnWriteFileSystem(directory).orElse("");
+        this.dataInMemory = FileSystemType.isInMemory(new ReplicaFolder(directory).journal())
+                || FileSystemType.isInMemory(new ReplicaFolder(directory).state());
         this.registryActivationSeq = readRegistryActivationSeq(new ReplicaFolder(directory));
         this.self = self;
         this.quorum = cluster.quorum();
@@ -203,7 +210,8 @@ public final class ClusterMonitor implements AutoCloseable {
             }
             boolean ready = notReadyReason(status).isEmpty();
             if (ticks++ % TICKS_BETWEEN_POLLS == 0 || !ready) {
-                for (int other : status.connectedReplicas()) {
+                for (int other : Stream.concat(status.connectedReplicas().stream(), awaitedLearners(status))
+                        .toList()) {
                     long nonce = nanoClock.getAsLong();
                     pendingNonces.put(other, nonce);
                     sender.send(NodeId.replica(other), Lane.PRIORITY, StatusCodec.encodeRequest(nonce));
@@ -282,7 +290,9 @@ public final class ClusterMonitor implements AutoCloseable {
             long roundTrip = TimeUnit.NANOSECONDS.toMillis(now - response.nonce());
             long ahead = response.report().timeMillis() - (System.currentTimeMillis() - roundTrip / 2);
             peerReports.put(from, new PeerReport(response.report(), response.nonce(), now, ahead, roundTrip));
-            divergence.onStatusResponse(from, frame);
+            if (addresses.containsKey(from)) {
+                divergence.onStatusResponse(from, frame);
+            }
         });
     }
 
@@ -374,7 +384,35 @@ public final class ClusterMonitor implements AutoCloseable {
                 DirectoryMarkers.hasRejoined(new ReplicaFolder(directory), status.era()),
                 votes.get(),
                 EvidenceStore.encodedProofs(evidence, accused),
-                Runtime.getRuntime().maxMemory());
+                Runtime.getRuntime().maxMemory(),
+                dataInMemory,
+                haltedLearners(status));
+    }
+
+    private static Stream<Integer> awaitedLearners(ReplicaStatus status) {
+        return status.concerns().stream()
+                .filter(concern -> concern.kind() == Concern.Kind.AWAITED)
+                .map(Concern::replica);
+    }
+
+    /**
+     * Relays the halts of learners, because a learner accepts no connection from a tool. It lists only this replica's own
+     * jars, so that a faulty learner can add no text to the report.
+     */
+    private Map<Integer, List<ServiceReport.Entry>> haltedLearners(ReplicaStatus status) {
+        Map<Integer, List<ServiceReport.Entry>> halted = new TreeMap<>();
+        awaitedLearners(status)
+                .forEach(id -> Optional.ofNullable(peerReports.get(id))
+                        .filter(peer -> nanoClock.getAsLong() - peer.receivedNanos() < REPORT_AGE_NANOS_MAX)
+                        .map(peer -> peer.report().status())
+                        .filter(learner -> learner.halted() != null)
+                        .ifPresent(learner -> halted.put(
+                                id,
+                                status.services().active().stream()
+                                        .filter(jar -> jar.kind().equals(ServiceReport.PINNED)
+                                                && !learner.services().jars().contains(jar))
+                                        .toList())));
+        return halted;
     }
 
     private String notReadyReason(ReplicaStatus status) {

@@ -2,6 +2,7 @@ package io.pbft.replica.server.status;
 
 import com.fasterxml.jackson.annotation.JsonIgnore;
 import com.fasterxml.jackson.annotation.JsonIgnoreProperties;
+import io.pbft.protocol.membership.ServiceReport;
 import io.pbft.replica.server.ReplicaStatus;
 import io.pbft.replica.votes.VoteReport;
 import java.util.List;
@@ -29,6 +30,8 @@ import org.jspecify.annotations.Nullable;
  * @param votes its observations of the votes of its peers, or null before release 0.8.0
  * @param evidence for each replica in {@code liars}, a proof in Base64, unless the proof is too large
  * @param heapBytes the maximum size of its Java heap, or 0 if its release does not report it
+ * @param dataInMemory whether its journal or state is on a file system that a reboot erases
+ * @param haltedLearners for each learner that reports a halt, the active jars that it lacks
  */
 @JsonIgnoreProperties(ignoreUnknown = true)
 public record HealthReport(
@@ -50,7 +53,9 @@ public record HealthReport(
         boolean rejoined,
         @Nullable VoteReport votes,
         Map<Integer, String> evidence,
-        long heapBytes) {
+        long heapBytes,
+        boolean dataInMemory,
+        Map<Integer, List<ServiceReport.Entry>> haltedLearners) {
     /** Supplies defaults for the fields that older builds omit. */
     public HealthReport {
         // Release 0.2.0 reports the number 0.1.0. The real 0.1.0 sends no such status, so the number is unambiguous.
@@ -61,6 +66,7 @@ public record HealthReport(
         nuisances = Objects.requireNonNullElse(nuisances, AbuseReport.NONE);
         roundTripMillis = Map.copyOf(Objects.requireNonNullElse(roundTripMillis, Map.of()));
         evidence = Map.copyOf(Objects.requireNonNullElse(evidence, Map.of()));
+        haltedLearners = Map.copyOf(Objects.requireNonNullElse(haltedLearners, Map.of()));
         nextKey = Objects.requireNonNullElse(nextKey, "");
         copyOnWrite = Objects.requireNonNullElse(copyOnWrite, "");
         settings = Objects.requireNonNullElse(settings, SettingsStatus.UNSUPPORTED);
@@ -102,7 +108,9 @@ public record HealthReport(
                 false,
                 null,
                 Map.of(),
-                0);
+                0,
+                false,
+                Map.of());
     }
 
     /** Creates the status of a replica without a next key. */

@@ -6,6 +6,7 @@ import io.pbft.protocol.membership.ServiceReport;
 import io.pbft.replica.LedgerStatus;
 import io.pbft.replica.StuckCall;
 import io.pbft.replica.TransferReport;
+import io.pbft.replica.core.Concern;
 import io.pbft.replica.core.CoreEvent;
 import io.pbft.replica.core.ReplicaReport;
 import io.pbft.replica.server.DiskStatus;
@@ -17,6 +18,7 @@ import java.util.Optional;
 import java.util.Set;
 import java.util.TreeMap;
 import java.util.concurrent.TimeUnit;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /** Assembles a replica's {@link ReplicaStatus} for one era. Thread-safe. */
@@ -54,7 +56,8 @@ public final class LocalStatus {
             Map<Integer, List<String>> otherConfigurations,
             Optional<LedgerStatus> ledger,
             ServiceReport services,
-            Optional<StuckCall> stuck) {
+            Optional<StuckCall> stuck,
+            Optional<Concern> diskStall) {
         Throwable cause = haltCause;
         return new ReplicaStatus(
                 id,
@@ -78,7 +81,7 @@ public final class LocalStatus {
                 transfer.orElse(null),
                 otherConfigurations,
                 cause == null ? null : HaltCause.text(cause),
-                report.concerns(),
+                Stream.concat(report.concerns().stream(), diskStall.stream()).toList(),
                 cluster.era().number(),
                 ledger.orElse(null),
                 services,

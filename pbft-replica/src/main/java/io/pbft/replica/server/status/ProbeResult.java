@@ -26,7 +26,7 @@ public record ProbeResult(
     /** The host accepts the TCP connection, but the process does not respond. */
     public static final String UNRESPONSIVE =
             "the connection is accepted but gets no response: the replica is paused, or starved of CPU"
-                    + " or memory, or another program listens there";
+                    + " or memory, or its disk hangs, or another program listens there";
 
     /** The host neither accepts nor refuses the connection. */
     public static final String CONNECT_TIMED_OUT =
@@ -90,6 +90,11 @@ public record ProbeResult(
     /** Returns whether the replica responded and is stuck in a service. */
     public boolean reportsStuck() {
         return news != null && news.status().stuck() != null;
+    }
+
+    /** Returns whether the replica responded and a write to its journal does not complete. */
+    public boolean reportsStalledDisk() {
+        return news != null && DiskWatchdog.reportedStall(news.status()).isPresent();
     }
 
     /** Returns the reported concerns of one kind. */

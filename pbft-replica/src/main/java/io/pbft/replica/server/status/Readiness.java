@@ -5,6 +5,7 @@ import io.pbft.replica.core.Concern;
 import io.pbft.replica.server.ReplicaStatus;
 import java.util.Comparator;
 import java.util.List;
+import java.util.Optional;
 import java.util.function.ToLongFunction;
 
 /** Decides whether a replica is ready: connected to a quorum, caught up and voting. Stateless and thread-safe. */
@@ -54,6 +55,10 @@ public final class Readiness {
         int connected = local.connectedReplicas().size();
         if (local.halted() != null) {
             return "it halted: " + local.halted();
+        }
+        Optional<Concern> stall = DiskWatchdog.reportedStall(local);
+        if (stall.isPresent()) {
+            return stall.get().text();
         }
         if (local.stuck() != null) {
             return "it is stuck: " + local.stuck().describe();

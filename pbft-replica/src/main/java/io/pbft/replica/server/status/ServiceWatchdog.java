@@ -57,6 +57,11 @@ public final class ServiceWatchdog implements AutoCloseable {
         var unused = scheduler.scheduleWithFixedDelay(() -> sample(thread, tracker), 1, 1, TimeUnit.SECONDS);
     }
 
+    /** Also samples the disk. This thread suits that, because it runs neither the core nor the network. */
+    public void watch(DiskWatchdog disk) {
+        var unused = scheduler.scheduleWithFixedDelay(disk::sample, 1, 1, TimeUnit.SECONDS);
+    }
+
     /** Returns the stuck call. The result is empty as soon as that call has returned. */
     public Optional<StuckCall> stuckCall() {
         return Optional.ofNullable(report)

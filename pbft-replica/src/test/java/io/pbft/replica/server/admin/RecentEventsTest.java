@@ -9,10 +9,10 @@ class RecentEventsTest {
     void retainsTheNewestEventsAcrossEras() {
         RecentEvents earlier = new RecentEvents();
         for (int i = 0; i < 2 * RecentEvents.EVENTS_MAX; i++) {
-            earlier.add(false, "event " + i);
+            earlier.add(false, "event " + i, "");
         }
         RecentEvents current = new RecentEvents();
-        current.add(true, "newest");
+        current.add(true, "newest", "");
         current.addEarlierEvents(earlier);
         assertThat(current.toJson().findValuesAsText("text"))
                 .hasSize(RecentEvents.EVENTS_MAX)

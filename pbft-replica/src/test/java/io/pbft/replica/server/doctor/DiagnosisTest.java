@@ -95,7 +95,8 @@ class DiagnosisTest {
         seen.set(1, sighting(status(1, Readiness.NO_QUORUM, 3, List.of(0), SOUND, null, null), 0, 1L << 40));
         List<Finding> findings = health().findings();
         assertThat(findings.get(0).blocks()).isTrue();
-        assertThat(findings.get(0).how()).isEqualTo("A quorum needs 3 of 4 replicas. Unavailable: 2, 3.");
+        assertThat(findings.get(0).how())
+                .isEqualTo("A quorum needs 3 of 4 replicas. The cluster lacks the votes of replicas 2 and 3.");
         assertThat(findings.get(0).todo()).startsWith("Bring back 1 of them");
         assertThat(findings).hasSize(3).anyMatch(finding -> finding.todo().contains("kill -CONT"));
     }
@@ -106,7 +107,7 @@ class DiagnosisTest {
         seen.set(3, ProbeResult.unreachable(3, "host3", ProbeResult.CONNECTION_REFUSED));
         assertThat(said())
                 .containsExactly(
-                        "All probes timed out. A service may be stuck, or this machine may be overloaded.",
+                        "All probes timed out. A service or a disk may be stuck, or this machine may be overloaded.",
                         "Replica 3 is unreachable.");
         assertThat(health().headline()).startsWith("It is unknown");
     }
@@ -204,7 +205,7 @@ class DiagnosisTest {
     void isolatedViewChangeIsReported() {
         seen.set(1, sighting(1, "VIEW_CHANGE", 4, 0));
         assertThat(said()).contains("Replica 1 is waiting for view 4 without its peers and cannot vote.");
-        assertThat(health().findings().get(0).how()).isEqualTo("Not counted as voting: 1.");
+        assertThat(health().findings().get(0).how()).isEqualTo("The margin does not count replica 1 as voting.");
     }
 
     @Test

@@ -3,6 +3,8 @@ package io.pbft.replica.server.doctor;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.fasterxml.jackson.databind.ObjectMapper;
+import com.fasterxml.jackson.databind.node.ArrayNode;
+import com.fasterxml.jackson.databind.node.ObjectNode;
 import io.pbft.crypto.Ed25519;
 import io.pbft.crypto.PublicKey;
 import io.pbft.protocol.ClusterConfig;
@@ -11,6 +13,7 @@ import io.pbft.protocol.MessageType;
 import io.pbft.protocol.governance.Descriptor;
 import io.pbft.protocol.governance.Genesis;
 import io.pbft.protocol.membership.RecoveryPolicy;
+import io.pbft.protocol.membership.ServiceReport;
 import io.pbft.protocol.service.JarVersion;
 import io.pbft.replica.StateMachine;
 import io.pbft.replica.kv.KvStateMachine;
@@ -252,7 +255,9 @@ class FindingTest {
                 false,
                 null,
                 Map.of(),
-                0);
+                0,
+                false,
+                Map.of());
         seen.set(id, ProbeResult.of(id, "host" + id, news, 0, 2));
     }
 
@@ -405,6 +410,7 @@ class FindingTest {
                     case STATUS_UNAVAILABLE -> after(() -> seen.set(3, ProbeResult.silent(3, "host3")), 3);
                     case REPLICA_HALTED -> after(() -> says(3, "'state':'HALTED','halted':'its disk failed'"), 3);
                     case SERVICE_STUCK -> after(() -> says(3, "'state':'STUCK','stuck':{'service':'bank'}"), 3);
+                    case DISK_STALLED -> after(() -> reportsStall(3, 3), 3);
                     case PEERS_UNREACHABLE ->
                         after(() -> says(3, "'state':'NORMAL','connectedReplicas':[0]"), 3, List.of(1, 2));
                     case REPLICA_LAGGING ->
@@ -452,7 +458,7 @@ class FindingTest {
                     case CLIENT_THROTTLED, CLIENT_EXPENSIVE, CLIENT_NOT_READING -> burdened(kind);
                     case HANDSHAKE_SLOTS_EXHAUSTED ->
                         after(() -> bears(3, List.of(), List.of(), List.of("192.0.2.7")), List.of(3));
-                    case REJOINED_WITH_OLD_KEY, NO_SIZE_LIMIT, GUESTS_ENABLED, JAVA_MISMATCH ->
+                    case REJOINED_WITH_OLD_KEY, NO_SIZE_LIMIT, GUESTS_ENABLED, JAVA_MISMATCH, DATA_IN_MEMORY ->
                         throw new IllegalArgumentException(kind + " needs pbft doctor --strict");
                     case TOO_MANY_JOURNALS_LOST, JOURNAL_LOST, CHARTER_DROPPED, DATA_CORRUPT, DATA_DIRECTORY_UNUSABLE ->
                         throw new IllegalArgumentException(kind + " is read from folders, by pbft doctor");
@@ -470,6 +476,7 @@ class FindingTest {
                 "NO_SIZE_LIMIT",
                 "GUESTS_ENABLED",
                 "JAVA_MISMATCH",
+                "DATA_IN_MEMORY",
                 "DATA_CORRUPT",
                 "DATA_DIRECTORY_UNUSABLE"
             })
@@ -480,6 +487,52 @@ class FindingTest {
             assertThat(finding.what()).isEqualTo(sentence);
             assertThat(finding.how()).isNotBlank();
             assertThat(finding.todo()).isNotBlank();
+        });
+    }
+
+    private void reportsStall(int reporter, int replica) {
+        says(reporter, "'state':'NORMAL','concerns':[{'kind':'DISK_STALLED','replica':" + replica + ",'amount':25}]");
+    }
+
+    @Test
+    void stalledDiskRemovesOnlyItsOwnReplicaFromTheQuorum() {
+        reportsStall(3, 0);
+        assertThat(health().findings()).isEmpty();
+
+        reportsStall(3, 3);
+        assertThat(health().margin().voters()).containsExactly(0, 1, 2);
+        assertThat(health().findings()).noneMatch(Finding::blocks);
+
+        reportsStall(2, 2);
+        assertThat(health().findings())
+                .filteredOn(Finding::blocks)
+                .extracting(Finding::code)
+                .containsExactly("DISK_STALLED", "DISK_STALLED", "NO_QUORUM");
+    }
+
+    private void relaysHalt(int id, String... services) throws IOException {
+        ObjectMapper json = new ObjectMapper();
+        ObjectNode report = json.valueToTree(seen.get(id).news());
+        ArrayNode jars = report.putObject("haltedLearners").putArray("4");
+        for (String name : services) {
+            jars.addPOJO(new ServiceReport.Entry(name, 1, ServiceReport.PINNED, "a".repeat(64)));
+        }
+        seen.set(
+                id,
+                ProbeResult.of(
+                        id, "host" + id, json.readValue(json.writeValueAsBytes(report), HealthReport.class), 0, 2));
+    }
+
+    @Test
+    void haltOfALearnerAndItsMissingJarsNeedFPlusOneMembers() throws IOException {
+        each(4, id -> says(id, "'state':'NORMAL','concerns':[{'kind':'AWAITED','replica':4,'amount':0}]"));
+        relaysHalt(0, "bank", "forged", "forged");
+        assertThat(health().findings()).extracting(Finding::code).containsExactly("LEARNER_NOT_READY");
+
+        relaysHalt(1, "bank");
+        assertThat(health().findings()).singleElement().satisfies(finding -> {
+            assertThat(finding.what()).isEqualTo("Replica 4 has halted.");
+            assertThat(finding.how()).contains("bank", "a".repeat(64)).doesNotContain("forged");
         });
     }
 

@@ -165,7 +165,7 @@ class MarginTest {
 
         assertThat(codes()).isEmpty();
         assertThat(margin().spare()).isOne();
-        assertThat(margin().notes()).singleElement().asString().contains("before 0.8.0");
+        assertThat(margin().notes()).singleElement().asString().contains("replicas 0, 2 and 3");
         assertThat(stop(0).answer()).isEqualTo(Answer.UNKNOWN);
         assertThat(stop(0).mayChange()).isFalse();
         assertThat(stop(1).answer()).isEqualTo(Answer.YES);
@@ -189,6 +189,41 @@ class MarginTest {
                 null);
         assertThat(stop(3).answer()).isEqualTo(Answer.YES);
         assertThat(stop(3).notObserved()).contains("CHECKPOINT votes");
+    }
+
+    @Test
+    void noteAboutUnobservedCommitsClaimsNoCause() {
+        healthy(4);
+        IntStream.range(0, 3)
+                .forEach(id -> observes(id, 0, each -> each.peer() == 3 && each.type() == MessageType.COMMIT, null));
+
+        assertThat(codes()).isEmpty();
+        assertThat(margin().notes())
+                .containsExactly(
+                        "Not all peers report a COMMIT from replica 3. To test the votes, run pbft ok-to-stop.");
+    }
+
+    @Test
+    void yesListsEveryTypeOfVoteThatDidNotMatchDuringTheCheck() {
+        healthy(4);
+        assertThat(stop(3).notObserved()).noneMatch(text -> text.endsWith(" votes"));
+
+        for (MessageType type : List.of(MessageType.CHECKPOINT, MessageType.OUTCOME)) {
+            for (Observation weak : List.of(
+                    new Observation(1, type, Result.MATCHED, LAST_SEQ - 1),
+                    new Observation(1, type, Result.INTERMITTENT, LAST_SEQ))) {
+                observes(0, 0, each -> each.peer() == 1 && each.type() == type, null);
+                List<Observation> all =
+                        new ArrayList<>(seen.get(0).news().votes().observations());
+                all.add(weak);
+                seen.set(0, Reports.with(seen.get(0), new VoteReport(0, all), Map.of()));
+
+                assertThat(stop(3).notObserved())
+                        .filteredOn(text -> text.endsWith(" votes"))
+                        .as("%s", weak)
+                        .containsExactly(type + " votes");
+            }
+        }
     }
 
     @Test

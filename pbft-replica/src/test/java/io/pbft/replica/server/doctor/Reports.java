@@ -30,7 +30,9 @@ final class Reports {
                 false,
                 votes,
                 evidence,
-                0);
+                0,
+                false,
+                Map.of());
         return ProbeResult.of(seen.id(), seen.address(), report, 0, 2);
     }
 }

@@ -1,0 +1,62 @@
+package io.pbft.cli.diagnose;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.junit.jupiter.api.Assumptions.assumeTrue;
+
+import io.pbft.cli.ClusterFixture;
+import io.pbft.cli.CommandRun;
+import io.pbft.replica.kv.KvStateMachine;
+import io.pbft.replica.server.NewCluster;
+import io.pbft.replica.server.ReplicaServer;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.List;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.condition.EnabledOnOs;
+import org.junit.jupiter.api.condition.OS;
+import org.junit.jupiter.api.extension.AnnotatedElementContext;
+import org.junit.jupiter.api.extension.ExtensionContext;
+import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.api.io.TempDirFactory;
+
+@Tag("slow")
+@EnabledOnOs(OS.LINUX)
+class DataInMemoryTest {
+    static final class SharedMemory implements TempDirFactory {
+        @Override
+        public Path createTempDirectory(AnnotatedElementContext element, ExtensionContext context) throws IOException {
+            return Files.createTempDirectory(Path.of("/dev/shm"), "pbft");
+        }
+    }
+
+    @Test
+    void onlyStrictDoctorReportsAReplicaOnTmpfs(@TempDir Path disk, @TempDir(factory = SharedMemory.class) Path memory)
+            throws IOException {
+        assumeTrue(Files.getFileStore(memory).type().equals("tmpfs")
+                && !Files.getFileStore(disk).type().equals("tmpfs"));
+        NewCluster.local(4).in(disk);
+        Files.copy(disk.resolve("cluster.json"), memory.resolve("cluster.json"));
+        Files.createDirectory(memory.resolve("replica-3"));
+        for (String name : List.of("replica-3/key.pem", "replica-3/never-started")) {
+            Files.move(disk.resolve(name), memory.resolve(name));
+        }
+        List<ReplicaServer> replicas = new ArrayList<>();
+        try {
+            for (int id = 0; id < 4; id++) {
+                replicas.add(ReplicaServer.fromDirectory(id == 3 ? memory : disk, id, new KvStateMachine()));
+            }
+            ClusterFixture.awaitEra(replicas, 0);
+
+            CommandRun plain = CommandRun.of("doctor", "--dir", disk);
+            assertThat(plain.out() + plain.err()).doesNotContain("in memory");
+            assertThat(CommandRun.of("doctor", "--dir", disk, "--strict").out())
+                    .containsOnlyOnce("[DATA_IN_MEMORY]")
+                    .contains("Replica 3 stores its data in memory");
+        } finally {
+            replicas.forEach(ReplicaServer::close);
+        }
+    }
+}
