@@ -3,9 +3,12 @@ package io.pbft.transport;
 import io.netty.channel.Channel;
 import io.netty.channel.ChannelFuture;
 import io.netty.channel.ChannelHandlerContext;
+import java.net.InetSocketAddress;
 import java.util.Collections;
 import java.util.Comparator;
+import java.util.HashMap;
 import java.util.HashSet;
+import java.util.Map;
 import java.util.Set;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -14,9 +17,10 @@ import org.slf4j.LoggerFactory;
  * Limits the unsent responses and unprocessed requests of all connections of a listener together. Flow control bounds
  * only one connection or stream, and clients can open thousands of them.
  *
- * <p>If the limit is exceeded, the connection that buffers the most is closed. Pausing all connections instead would let
- * one stalled client block all other clients, and an error cannot replace the response to an executed write.
- * Thread-safe.
+ * <p>While the limit is exceeded, the owner with the largest total loses its fullest connection. An owner is a client's
+ * key, or a remote IP address if the listener knows no key. A client therefore gains nothing by spreading its data over
+ * many connections. Pausing all connections instead would let one stalled client block all other clients, and an error
+ * cannot replace the response to an executed write. Thread-safe.
  */
 @SuppressWarnings("exports") // Only listeners use this class, and they require Netty themselves.
 public final class BufferLimit {
@@ -44,8 +48,16 @@ public final class BufferLimit {
      * @param close runs under this limit's lock, on the thread that exceeded the limit. If possible, it should close the
      *     connection directly, because the event loop may buffer much more before it runs a further task
      */
-    public synchronized Account openAccount(Channel channel, Runnable close) {
-        Account account = new Account(channel, close);
+    public Account openAccount(Channel channel, Runnable close) {
+        return openAccount(
+                channel,
+                channel.remoteAddress() instanceof InetSocketAddress remote ? remote.getAddress() : channel,
+                close);
+    }
+
+    /** Returns the account of a connection that counts together with all connections that have an equal owner. */
+    synchronized Account openAccount(Channel channel, Object owner, Runnable close) {
+        Account account = new Account(channel, owner, close);
         accounts.add(account);
         channel.closeFuture().addListener(closed -> remove(account));
         return account;
@@ -89,15 +101,22 @@ public final class BufferLimit {
         }
         account.bytes += bytes;
         totalBytes += bytes;
-        if (totalBytes > bytesMax) {
-            // The largest account has at least the bytes that were just added, so closing it is enough.
-            Account largest = Collections.max(accounts, Comparator.comparingLong(other -> other.bytes));
+        while (totalBytes > bytesMax) {
+            Map<Object, Long> totals = new HashMap<>();
+            accounts.forEach(open -> totals.merge(open.owner, open.bytes, Long::sum));
+            Account largest = Collections.max(
+                    accounts,
+                    Comparator.<Account>comparingLong(open -> totals.getOrDefault(open.owner, 0L))
+                            .thenComparingLong(open -> open.bytes));
             remove(largest);
             LOG.warn(
-                    "Closing the connection from {} because it occupies {} bytes, and all connections together may"
-                            + " occupy only {}. The client reads too slowly or has too many large calls in progress.",
+                    "Closing the connection from {} because it occupies {} bytes, the connections of {} occupy {}, and"
+                        + " all connections together may occupy only {}. The client reads too slowly or has too many"
+                        + " large calls in progress.",
                     largest.channel.remoteAddress(),
                     largest.bytes,
+                    largest.owner,
+                    totals.get(largest.owner),
                     bytesMax);
             largest.close.run();
         }
@@ -106,11 +125,13 @@ public final class BufferLimit {
     /** The buffered bytes of one connection. */
     public final class Account {
         public final Channel channel;
+        private final Object owner;
         private final Runnable close;
         private long bytes;
 
-        private Account(Channel channel, Runnable close) {
+        private Account(Channel channel, Object owner, Runnable close) {
             this.channel = channel;
+            this.owner = owner;
             this.close = close;
         }
 

@@ -33,7 +33,7 @@ public enum Incident {
     CLOSED_READ_IDLE,
     /** A client with a large backlog read none of it within the read idle timeout. */
     CLOSED_UNREAD,
-    /** The connections of one or all clients buffered too much data, and this connection buffered the most. */
+    /** The connections of one or all clients buffered too much data, and this was the fullest client's fullest one. */
     CLOSED_BUFFERS_FULL,
     /** A frame's length was negative or above the limit. */
     CLOSED_BAD_FRAME,

@@ -173,7 +173,7 @@ final class PeerConnection extends ByteToMessageDecoder implements InboundConnec
         }
         if (account == null) {
             account = connections.clientBuffers.openAccount(
-                    channel, () -> channel.eventLoop().execute(() -> close(Incident.CLOSED_BUFFERS_FULL)));
+                    channel, peer, () -> channel.eventLoop().execute(() -> close(Incident.CLOSED_BUFFERS_FULL)));
         }
         account.add(Math.max(bufferedBytes, COALESCE_BYTES) - Math.max(before, COALESCE_BYTES));
     }

@@ -75,23 +75,47 @@ class HalfFrameTest {
         assertThat(all.totalBytes()).isZero();
     }
 
+    @Test
+    void manySmallPartialFramesDoNotDisplaceALargerFrameOfADifferentClient() {
+        ConnectionRegistry registry =
+                new ConnectionRegistry(TransportConfig.AdmissionLimits.DEFAULT, handler, new BufferLimit(1 << 20));
+        List<EmbeddedChannel> channels = new ArrayList<>();
+        for (int i = 0; i < 20; i++) {
+            channels.add(sendPartialFrame(connect(NodeId.client(1 + i % 2), registry), 100_000));
+        }
+        EmbeddedChannel correct = sendPartialFrame(connect(TransportFixture.C0, registry), 250_000);
+        channels.add(correct);
+        channels.forEach(EmbeddedChannel::runPendingTasks);
+
+        assertThat(correct.isOpen()).isTrue();
+        assertThat(registry.clientBuffers.totalBytes()).isBetween(900_000L, 1L << 20);
+        channels.forEach(EmbeddedChannel::finishAndReleaseAll);
+    }
+
+    private static EmbeddedChannel sendPartialFrame(EmbeddedChannel channel, int bytes) {
+        channel.writeInbound(Unpooled.buffer(bytes).writeInt(FRAME_BYTES).writeZero(bytes - Integer.BYTES));
+        return channel;
+    }
+
+    private EmbeddedChannel connect(NodeId client, ConnectionRegistry registry) {
+        return new EmbeddedChannel(new PeerConnection(
+                client,
+                false,
+                net.config(TransportFixture.R0),
+                registry,
+                new TransportCounters(),
+                SharedSendBudget.unlimited(),
+                Bytes.EMPTY,
+                false,
+                ReplyGroupMember.NONE,
+                () -> true));
+    }
+
     private void assertBuffersAtMost(long bytesMax, ConnectionRegistry registry, IntFunction<NodeId> clients) {
-        TransportConfig config = net.config(TransportFixture.R0);
-        TransportCounters counters = new TransportCounters();
         int size = TransportConfig.CLIENT_FRAME_BYTES_MAX;
         List<EmbeddedChannel> channels = new ArrayList<>();
         for (int i = 0; i < 20; i++) {
-            channels.add(new EmbeddedChannel(new PeerConnection(
-                    clients.apply(i),
-                    false,
-                    config,
-                    registry,
-                    counters,
-                    SharedSendBudget.unlimited(),
-                    Bytes.EMPTY,
-                    false,
-                    ReplyGroupMember.NONE,
-                    () -> true)));
+            channels.add(connect(clients.apply(i), registry));
         }
         assertThat(registry.size()).isEqualTo(20);
 
