@@ -36,6 +36,7 @@ import io.pbft.protocol.validation.VerifierResult;
 import java.util.ArrayList;
 import java.util.BitSet;
 import java.util.HashMap;
+import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
@@ -593,13 +594,17 @@ final class ClientLoop implements Network.Listener, Following.SubscriptionContro
             return Optional.of(CallTracker.KEY_REJECTED_MESSAGE);
         }
         List<Integer> members = cluster().era().members().ids();
-        List<String> missing = members.stream()
-                .filter(id -> !core.isConnected(id))
-                .map(id -> "replica " + id + ": " + network.connectFailure(id).orElse("not connected"))
-                .toList();
+        List<Integer> missing =
+                members.stream().filter(id -> !core.isConnected(id)).toList();
         if (members.size() - missing.size() < cluster().quorum().quorum()) {
+            Map<String, String> replicasByCause = new LinkedHashMap<>();
+            missing.forEach(id -> replicasByCause.merge(
+                    network.connectFailure(id).orElse("not connected"), "replica " + id, (a, b) -> a + ", " + b));
+            List<String> causes = replicasByCause.entrySet().stream()
+                    .map(cause -> cause.getValue() + ": " + cause.getKey())
+                    .toList();
             return Optional.of("the client is connected to only " + (members.size() - missing.size()) + " of "
-                    + members.size() + " replicas (" + String.join("; ", missing) + ")");
+                    + members.size() + " replicas (" + String.join("; ", causes) + ")");
         }
         return core.isDeferred() ? Optional.of(CallTracker.DEFERRED_MESSAGE) : Optional.empty();
     }

@@ -331,7 +331,9 @@ class PbftClientTest {
         try (PbftClient client = PbftClient.connect(config, nowhere)) {
             assertThatThrownBy(() -> PbftClient.await(client.submit(OP, SOON)))
                     .isInstanceOf(NotSentException.class)
-                    .hasMessageContainingAll("only 0 of 4 replicas", "replica 2: Connection refused");
+                    .hasMessageContainingAll(
+                            "only 0 of 4 replicas",
+                            "(replica 0, replica 1, replica 3: not connected; replica 2: Connection refused)");
             assertThatThrownBy(() -> PbftClient.await(client.read(OP, ReadMode.FAST, SOON)))
                     .isInstanceOf(ReadTimeoutException.class)
                     .hasMessageContaining("replica 2: Connection refused");

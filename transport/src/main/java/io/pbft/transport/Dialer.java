@@ -5,7 +5,6 @@ import io.netty.channel.Channel;
 import io.netty.channel.ChannelFuture;
 import io.netty.channel.ChannelOption;
 import io.netty.channel.EventLoop;
-import io.netty.handler.ssl.SslHandler;
 import io.pbft.protocol.NodeId;
 import io.pbft.transport.dial.Backoff;
 import io.pbft.transport.dial.ConnectedAddresses;
@@ -22,7 +21,6 @@ import java.util.SplittableRandom;
 import java.util.concurrent.RejectedExecutionException;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicInteger;
-import java.util.function.Predicate;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
@@ -44,7 +42,6 @@ final class Dialer {
 
     final NodeId peer;
     private final InetSocketAddress address;
-    private final Predicate<InetSocketAddress> leadsToOtherReplica;
     private final Bootstrap bootstrap;
     private final Backoff backoff;
     private final TransportCounters counters;
@@ -57,11 +54,9 @@ final class Dialer {
     private volatile @Nullable String lastFailure;
     private final AtomicInteger failedAttempts = new AtomicInteger();
 
-    /** @param leadsToOtherReplica tests a resolved address; see {@link ConnectedAddresses} */
     Dialer(
             NodeId peer,
             InetSocketAddress address,
-            Predicate<InetSocketAddress> leadsToOtherReplica,
             Bootstrap bootstrap,
             TransportConfig.Timing timing,
             TransportCounters counters,
@@ -69,7 +64,6 @@ final class Dialer {
             EventLoop eventLoop) {
         this.peer = peer;
         this.address = address;
-        this.leadsToOtherReplica = leadsToOtherReplica;
         this.bootstrap = bootstrap;
         this.counters = counters;
         this.resolver = threads.resolver();
@@ -98,7 +92,7 @@ final class Dialer {
         return peer.equals(replica) && address.equals(where);
     }
 
-    /** Returns the reason why the last attempt failed, or null if none has failed since the last handshake. */
+    /** Returns the reason why the last attempt failed, or null if none has failed since the last connection closed. */
     @Nullable
     String lastFailure() {
         return lastFailure;
@@ -154,7 +148,7 @@ final class Dialer {
             return;
         }
         InetSocketAddress resolved = candidates.next();
-        if (leadsToOtherReplica.test(resolved)) {
+        if (connectedAddresses.leadsToOtherReplica(peer, resolved)) {
             dialNext(candidates, Incident.REFUSED_KEY, earlierCauses + "a different replica listens at " + resolved);
             return;
         }
@@ -197,7 +191,7 @@ final class Dialer {
     }
 
     private void releaseAfterHandshake(Channel channel, InetSocketAddress resolved) {
-        SslHandler ssl = channel.pipeline().get(SslHandler.class);
+        TlsHandler ssl = channel.pipeline().get(TlsHandler.class);
         if (ssl == null) {
             limiter.release(address);
             return;
@@ -205,13 +199,46 @@ final class Dialer {
         ssl.handshakeFuture().addListener(handshake -> {
             if (handshake.isSuccess()) {
                 connectedAddresses.add(peer, resolved);
-                channel.closeFuture().addListener(closed -> connectedAddresses.remove(peer, resolved));
-                lastFailure = null;
+                channel.closeFuture().addListener(closed -> {
+                    connectedAddresses.remove(peer, resolved);
+                    recordClose(channel, ssl);
+                });
             } else {
-                recordFailure("the TLS handshake with " + resolved + " failed: " + handshake.cause());
+                recordHandshakeFailure(resolved, handshake.cause());
             }
             limiter.release(address);
         });
+    }
+
+    private void recordHandshakeFailure(InetSocketAddress resolved, Throwable cause) {
+        Tls.UnknownKeyException wrongKey = Tls.UnknownKeyException.in(cause);
+        if (wrongKey == null) {
+            recordFailure("the TLS handshake with " + resolved + " failed: " + cause);
+        } else if (wrongKey.owner == null) {
+            recordFailure(
+                    "the server at the configured address has a key that is not in cluster.json, so it belongs to a"
+                            + " different cluster, or the file is outdated. Correct the address, or use the running"
+                            + " cluster's cluster.json");
+        } else {
+            connectedAddresses.recordMisdirection(peer, resolved, wrongKey.owner);
+            recordFailure("a different replica listens at " + resolved);
+        }
+    }
+
+    /** In TLS 1.3, the peer checks this node's certificate only after the handshake has succeeded on this side. */
+    private void recordClose(Channel channel, TlsHandler ssl) {
+        PeerConnection connection = channel.pipeline().get(PeerConnection.class);
+        if (connection == null || connection.isEstablished()) {
+            lastFailure = null;
+            return;
+        }
+        lastFailure = "the replica did not accept the connection after the TLS handshake";
+        // Netty closes the channel before it reports the alert.
+        var unused = ssl.receivedAlert.thenAccept(alert -> lastFailure = "the replica rejected the TLS certificate ("
+                + alert + "). "
+                + (alert.equals(TlsHandler.UNKNOWN_KEY_ALERT)
+                        ? "Check that the key is registered in this cluster"
+                        : "Check that the security providers and jdk.tls properties of both JVMs allow" + " Ed25519"));
     }
 
     private void onConnected(Channel channel) {

@@ -338,6 +338,11 @@ final class PeerConnection extends ByteToMessageDecoder implements InboundConnec
         }
     }
 
+    /** Returns whether both sides have accepted the connection. Confined to the event loop. */
+    boolean isEstablished() {
+        return established;
+    }
+
     private void establish() {
         established = true;
         replyGroup.onEstablished(this);

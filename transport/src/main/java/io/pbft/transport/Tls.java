@@ -8,21 +8,17 @@ import io.pbft.crypto.PublicKey;
 import io.pbft.crypto.Signer;
 import io.pbft.protocol.NodeId;
 import io.pbft.protocol.membership.LearnerIds;
-import java.io.ByteArrayInputStream;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
 import java.io.OutputStream;
 import java.math.BigInteger;
 import java.net.Socket;
 import java.security.GeneralSecurityException;
-import java.security.KeyFactory;
 import java.security.Principal;
 import java.security.PrivateKey;
 import java.security.cert.Certificate;
 import java.security.cert.CertificateException;
-import java.security.cert.CertificateFactory;
 import java.security.cert.X509Certificate;
-import java.security.spec.PKCS8EncodedKeySpec;
 import java.time.Instant;
 import java.util.Collections;
 import java.util.Date;
@@ -34,6 +30,8 @@ import java.util.TreeMap;
 import java.util.function.Predicate;
 import java.util.function.Supplier;
 import javax.net.ssl.KeyManager;
+import javax.net.ssl.SNIHostName;
+import javax.net.ssl.SNIServerName;
 import javax.net.ssl.SSLContext;
 import javax.net.ssl.SSLEngine;
 import javax.net.ssl.SSLParameters;
@@ -136,12 +134,10 @@ final class Tls {
         private Credentials createCredentials() {
             try {
                 return new Credentials(
-                        KeyFactory.getInstance("Ed25519")
-                                .generatePrivate(new PKCS8EncodedKeySpec(
-                                        KeyFiles.privateKeyDer(privateKey).toByteArray())),
+                        TlsProviders.privateKey(privateKey),
                         selfSignedCertificate(self, new Ed25519().signer(privateKey), greeting));
             } catch (GeneralSecurityException e) {
-                throw new IllegalStateException("every Java platform from 15 on has Ed25519 and X.509", e);
+                throw new IllegalStateException("cannot create the TLS credentials of " + self, e);
             }
         }
     }
@@ -199,19 +195,29 @@ final class Tls {
 
     /** Returns a factory of server engines, which accept any registered node that may dial this one. */
     Supplier<SSLEngine> serverEngineFactory() {
-        return engineFactory(this::mayDialUs, false);
+        return engineFactory(this::mayDialUs, false, List.of());
     }
 
-    /** Returns a factory of client engines, which accept only {@code peer}. */
-    Supplier<SSLEngine> clientEngineFactory(NodeId peer) {
-        return engineFactory(peer::equals, true);
+    /** Returns a factory of client engines, which accept only {@code peer} and send {@code host} as the server name. */
+    Supplier<SSLEngine> clientEngineFactory(NodeId peer, String host) {
+        return engineFactory(peer::equals, true, serverNames(host));
+    }
+
+    /** Returns the name by which a router selects the replica. An IP address is no such name (RFC 6066, section 3). */
+    private static List<SNIServerName> serverNames(String host) {
+        try {
+            return host.matches("[0-9.]+") ? List.of() : List.of(new SNIHostName(host));
+        } catch (IllegalArgumentException e) {
+            // IPv6 addresses and names with an underscore or a trailing dot can still be dialled without a router.
+            return List.of();
+        }
     }
 
     /** Avoids Netty's context builder, which loads the system trust store and tests an RSA key in every process. */
-    private Supplier<SSLEngine> engineFactory(Predicate<NodeId> expected, boolean dials) {
+    private Supplier<SSLEngine> engineFactory(Predicate<NodeId> expected, boolean dials, List<SNIServerName> names) {
         SSLContext context;
         try {
-            context = SSLContext.getInstance("TLS");
+            context = TlsProviders.newContext();
             context.init(
                     new KeyManager[] {new NodeKeyManager()},
                     new TrustManager[] {new PinnedKeyTrustManager(expected)},
@@ -220,13 +226,15 @@ final class Tls {
             throw new IllegalStateException("cannot set up TLS 1.3 with an Ed25519 certificate", e);
         }
         return () -> {
-            SSLEngine engine = context.createSSLEngine();
+            // An engine that knows its host would resume sessions, and thus reuse an outdated key and greeting.
+            SSLEngine engine = TlsEngines.newEngine(context);
             engine.setUseClientMode(dials);
             engine.setNeedClientAuth(!dials);
             engine.setEnabledProtocols(new String[] {"TLSv1.3"});
             engine.setEnabledCipherSuites(CIPHERS.toArray(new String[0]));
             SSLParameters parameters = engine.getSSLParameters();
             parameters.setApplicationProtocols(new String[] {COMPACT_REPLIES_PROTOCOL});
+            parameters.setServerNames(names);
             engine.setSSLParameters(parameters);
             return engine;
         };
@@ -296,7 +304,7 @@ final class Tls {
 
     /** Creates a node's certificate. The bytes are the same at every start for the same key and greeting. */
     static X509Certificate selfSignedCertificate(NodeId node, Signer signer, Bytes greeting)
-            throws CertificateException {
+            throws GeneralSecurityException {
         X500Name name = new X500Name("CN=" + node);
         X509v3CertificateBuilder builder = new X509v3CertificateBuilder(
                 name,
@@ -310,9 +318,8 @@ final class Tls {
             if (!greeting.isEmpty()) {
                 builder.addExtension(GREETING_OID, false, new DEROctetString(greeting.toByteArray()));
             }
-            byte[] der = builder.build(new CertificateSigner(signer)).getEncoded();
-            return (X509Certificate)
-                    CertificateFactory.getInstance("X.509").generateCertificate(new ByteArrayInputStream(der));
+            return TlsProviders.certificate(
+                    builder.build(new CertificateSigner(signer)).getEncoded());
         } catch (IOException e) {
             throw new IllegalStateException("cannot encode the self-signed certificate", e);
         }
@@ -345,8 +352,19 @@ final class Tls {
 
     /** Reports that the peer's key is unknown or not expected on this connection. */
     static final class UnknownKeyException extends CertificateException {
-        UnknownKeyException(String message) {
+        /** The node for which the key is registered, if any. */
+        final @Nullable NodeId owner;
+
+        UnknownKeyException(String message, @Nullable NodeId owner) {
             super(message);
+            this.owner = owner;
+        }
+
+        /** Returns the exception of this type that caused a failure, if there is one. */
+        static @Nullable UnknownKeyException in(@Nullable Throwable failure) {
+            return failure == null || failure instanceof UnknownKeyException
+                    ? (UnknownKeyException) failure
+                    : in(failure.getCause());
         }
     }
 
@@ -410,7 +428,7 @@ final class Tls {
 
         private void check(X509Certificate[] chain) throws UnknownKeyException {
             if (chain.length != 1) {
-                throw new UnknownKeyException("expected one certificate, got " + chain.length);
+                throw new UnknownKeyException("expected one certificate, got " + chain.length, null);
             }
             NodeId owner = keyOwner(chain[0]);
             if (owner == null && !framesForRetiredKey(chain[0]).isEmpty()) {
@@ -419,11 +437,13 @@ final class Tls {
             }
             if (owner == null) {
                 lastUnknownKey = Bytes.wrap(chain[0].getPublicKey().getEncoded());
-                throw new UnknownKeyException("the key in the certificate is not registered for any node");
+                throw new UnknownKeyException("the key in the certificate is not registered for any node", null);
             }
             if (!isExpectedPeer.test(owner)) {
-                throw new UnknownKeyException("the key in the certificate belongs to " + owner
-                        + ", which is not the expected peer of this connection");
+                throw new UnknownKeyException(
+                        "the key in the certificate belongs to " + owner
+                                + ", which is not the expected peer of this connection",
+                        owner);
             }
         }
 

@@ -5,7 +5,10 @@ import io.netty.channel.ChannelHandlerContext;
 import io.netty.channel.ChannelPromise;
 import io.netty.handler.ssl.SslHandler;
 import java.util.List;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Executor;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
 import javax.net.ssl.SSLEngine;
 import javax.net.ssl.SSLException;
 
@@ -21,11 +24,17 @@ final class TlsHandler extends SslHandler {
 
     private static final int SHORT_RECORD_BYTES_MAX = 1 << 10;
 
+    private static final Pattern ALERT = Pattern.compile("Received fatal alert: (\\w+)");
+    static final String UNKNOWN_KEY_ALERT = "certificate_unknown";
+
     /** Events that this handler fires for alerts from the peer. */
     enum Alert {
         /** The peer does not trust this node's key. After the dialler's handshake, a third party cannot forge this. */
         KEY_REJECTED
     }
+
+    /** Completes with the name of the fatal alert that the peer sends, if it sends one. */
+    final CompletableFuture<String> receivedAlert = new CompletableFuture<>();
 
     TlsHandler(SSLEngine engine, Executor tasks) {
         super(engine, false, tasks);
@@ -49,9 +58,12 @@ final class TlsHandler extends SslHandler {
     @Override
     public void exceptionCaught(ChannelHandlerContext context, Throwable cause) throws Exception {
         // The JDK exposes the alert only in the message of its exception.
-        if (cause.getCause() instanceof SSLException alert
-                && String.valueOf(alert.getMessage()).contains("Received fatal alert: certificate_unknown")) {
-            context.fireUserEventTriggered(Alert.KEY_REJECTED);
+        Matcher alert = ALERT.matcher(cause.getCause() instanceof SSLException ssl ? ssl.toString() : "");
+        if (alert.find()) {
+            receivedAlert.complete(alert.group(1));
+            if (alert.group(1).equals(UNKNOWN_KEY_ALERT)) {
+                context.fireUserEventTriggered(Alert.KEY_REJECTED);
+            }
         }
         if (context.channel().isOpen()) {
             super.exceptionCaught(context, cause);

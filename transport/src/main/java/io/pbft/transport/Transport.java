@@ -346,11 +346,11 @@ public final class Transport implements AutoCloseable {
         }
     }
 
-    /** Returns the reason why the last attempt to dial {@code peer} failed, if it did. */
+    /** Returns the reason why the last attempt to dial {@code peer} failed, unless it is connected. */
     public Optional<String> dialFailure(NodeId peer) {
         synchronized (lifecycleLock) {
             return dialers.stream()
-                    .filter(dialer -> dialer.peer.equals(peer))
+                    .filter(dialer -> dialer.peer.equals(peer) && !isConnected(peer))
                     .findFirst()
                     .map(Dialer::lastFailure);
         }
@@ -495,7 +495,7 @@ public final class Transport implements AutoCloseable {
     // Dialling
 
     private Dialer newDialer(NodeId peer, InetSocketAddress address) {
-        Supplier<SSLEngine> engines = tls.clientEngineFactory(peer);
+        Supplier<SSLEngine> engines = tls.clientEngineFactory(peer, address.getHostString());
         EventLoop eventLoop =
                 config.listenAddress().isPresent() ? threads.eventLoops().next() : homeEventLoop;
         Bootstrap bootstrap = new Bootstrap()
@@ -514,10 +514,7 @@ public final class Transport implements AutoCloseable {
                         installPipeline(channel, engines, peer::equals, true, () -> {});
                     }
                 });
-        Predicate<InetSocketAddress> leadsToOtherReplica = resolved -> config.replicaAddresses().keySet().stream()
-                .anyMatch(other ->
-                        !other.equals(peer) && threads.connectedAddresses().contains(other, resolved));
-        return new Dialer(peer, address, leadsToOtherReplica, bootstrap, config.timing(), counters, threads, eventLoop);
+        return new Dialer(peer, address, bootstrap, config.timing(), counters, threads, eventLoop);
     }
 
     private void installPipeline(

@@ -37,12 +37,14 @@ public final class TransportThreads implements AutoCloseable {
      *
      * @param name the prefix for thread names
      * @param eventLoops the number of event loops, at least 1
+     * @throws TransportException if the Java runtime lacks the algorithms for TLS
      */
     public TransportThreads(String name, int eventLoops) {
         this(name, eventLoops, NameResolver.SYSTEM);
     }
 
     TransportThreads(String name, int eventLoops, NameResolver resolver) {
+        TlsProviders.requireAlgorithms();
         this.eventLoops = Sockets.newEventLoopGroup(eventLoops, name + "-net");
         this.resolver = resolver;
         this.handshakeExecutor = onDemandExecutor(name + "-tls");

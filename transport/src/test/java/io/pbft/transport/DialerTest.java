@@ -39,7 +39,6 @@ class DialerTest {
             Dialer dialer = new Dialer(
                     R0,
                     (InetSocketAddress) peer.getLocalAddress(),
-                    resolved -> false,
                     bootstrap,
                     new TransportConfig.Timing(600_000, 500, 600_000, 1, 2),
                     new TransportCounters(),

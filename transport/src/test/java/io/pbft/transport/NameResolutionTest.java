@@ -200,7 +200,9 @@ class NameResolutionTest {
                 await(() -> later.stats().count(Incident.REFUSED_KEY) > slots
                         || victim.stats().count(Incident.REFUSED_ADDRESS_FULL) > 0);
 
-                assertThat(victim.stats().count(Incident.HANDSHAKE_FAILED)).isZero();
+                // Only the first attempt shows that the address has no router.
+                assertThat(victim.stats().count(Incident.HANDSHAKE_FAILED)).isLessThanOrEqualTo(1);
+                assertThat(later.dialFailure(R0).orElseThrow()).contains("a different replica listens at");
                 laterEvents.awaitUp(R1);
             }
         }
