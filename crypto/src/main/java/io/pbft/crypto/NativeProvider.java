@@ -1,5 +1,7 @@
 package io.pbft.crypto;
 
+import java.security.KeyFactory;
+import java.security.NoSuchAlgorithmException;
 import java.security.Provider;
 import java.security.Security;
 import java.util.Locale;
@@ -77,6 +79,16 @@ public final class NativeProvider extends Provider {
     public @Nullable Service getService(String type, String algorithm) {
         // Return the library's own service. Its jar is signed, which some platforms require for ciphers.
         boolean offered = OFFERED_SERVICES.contains(type + "." + algorithm.toUpperCase(Locale.ROOT));
-        return offered ? delegate.getService(type, algorithm) : null;
+        boolean keyExchange = type.equals("KeyPairGenerator") || type.equals("KeyAgreement");
+        return offered && (!keyExchange || jdkDecodesEcKeys()) ? delegate.getService(type, algorithm) : null;
+    }
+
+    /** JSSE decodes the peer's key share with the first provider, and the library rejects the keys of Bouncy Castle. */
+    private static boolean jdkDecodesEcKeys() {
+        try {
+            return KeyFactory.getInstance("EC").getProvider().getName().equals("SunEC");
+        } catch (NoSuchAlgorithmException e) {
+            return false;
+        }
     }
 }

@@ -18,7 +18,7 @@ import org.slf4j.LoggerFactory;
  * only one connection or stream, and clients can open thousands of them.
  *
  * <p>While the limit is exceeded, the owner with the largest total loses its fullest connection. An owner is a client's
- * key, or a remote IP address if the listener knows no key. A client therefore gains nothing by spreading its data over
+ * key, or a remote IP address if the listener has no keys. A client therefore gains nothing by spreading its data over
  * many connections. Pausing all connections instead would let one stalled client block all other clients, and an error
  * cannot replace the response to an executed write. Thread-safe.
  */
@@ -110,9 +110,9 @@ public final class BufferLimit {
                             .thenComparingLong(open -> open.bytes));
             remove(largest);
             LOG.warn(
-                    "Closing the connection from {} because it occupies {} bytes, the connections of {} occupy {}, and"
-                        + " all connections together may occupy only {}. The client reads too slowly or has too many"
-                        + " large calls in progress.",
+                    "Closing the connection from {} because it occupies {} bytes, the connections of {} occupy {},"
+                            + " and all connections together may occupy only {}. The client reads too slowly or has"
+                            + " too many large calls in progress.",
                     largest.channel.remoteAddress(),
                     largest.bytes,
                     largest.owner,

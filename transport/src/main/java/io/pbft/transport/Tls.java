@@ -226,7 +226,7 @@ final class Tls {
             throw new IllegalStateException("cannot set up TLS 1.3 with an Ed25519 certificate", e);
         }
         return () -> {
-            // An engine that knows its host would resume sessions, and thus reuse an outdated key and greeting.
+            // An engine that is given a host would resume sessions, and thus reuse an outdated key and greeting.
             SSLEngine engine = TlsEngines.newEngine(context);
             engine.setUseClientMode(dials);
             engine.setNeedClientAuth(!dials);

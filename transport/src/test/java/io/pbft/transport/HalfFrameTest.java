@@ -78,17 +78,17 @@ class HalfFrameTest {
     @Test
     void manySmallPartialFramesDoNotDisplaceALargerFrameOfADifferentClient() {
         ConnectionRegistry registry =
-                new ConnectionRegistry(TransportConfig.AdmissionLimits.DEFAULT, handler, new BufferLimit(1 << 20));
+                new ConnectionRegistry(TransportConfig.AdmissionLimits.DEFAULT, handler, new BufferLimit(2 << 20));
         List<EmbeddedChannel> channels = new ArrayList<>();
-        for (int i = 0; i < 20; i++) {
-            channels.add(sendPartialFrame(connect(NodeId.client(1 + i % 2), registry), 100_000));
+        for (int i = 0; i < 28; i++) {
+            channels.add(sendPartialFrame(connect(NodeId.client(1 + i % 7), registry), 100_000));
         }
         EmbeddedChannel correct = sendPartialFrame(connect(TransportFixture.C0, registry), 250_000);
         channels.add(correct);
         channels.forEach(EmbeddedChannel::runPendingTasks);
 
         assertThat(correct.isOpen()).isTrue();
-        assertThat(registry.clientBuffers.totalBytes()).isBetween(900_000L, 1L << 20);
+        assertThat(registry.clientBuffers.totalBytes()).isBetween(2_000_000L, 2L << 20);
         channels.forEach(EmbeddedChannel::finishAndReleaseAll);
     }
 

@@ -14,10 +14,8 @@ import java.security.Security;
 import org.bouncycastle.jce.provider.BouncyCastleProvider;
 import org.conscrypt.Conscrypt;
 
-/** Runs a replica and a client in a JVM of their own, because security providers affect the whole process. */
+/** Runs a replica and a client in a separate JVM, because security providers affect the whole process. */
 final class NodesWithProviders {
-    static final String SUCCESS = "The nodes exchanged a frame.";
-
     private NodesWithProviders() {}
 
     /** The arguments are the port of replica 0 and the changes to the providers, in order. */
@@ -50,6 +48,5 @@ final class NodesWithProviders {
                     .contains("corretto");
         }
         assertThat(Security.getProviders()).isEqualTo(providers);
-        System.out.println(SUCCESS);
     }
 }

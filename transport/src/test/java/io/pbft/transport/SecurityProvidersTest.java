@@ -23,16 +23,16 @@ class SecurityProvidersTest {
     @ParameterizedTest
     @ValueSource(strings = {"BouncyCastle", "Conscrypt", "BouncyCastle Native", "Native Conscrypt"})
     void nodesConnectWhicheverProviderIsFirst(String changes) throws Exception {
-        assertThat(run(changes)).contains(NodesWithProviders.SUCCESS);
+        run(changes, 0);
     }
 
     @ParameterizedTest
     @ValueSource(strings = {"-SunEC", "-SunEC Native", "-SunEC BouncyCastle"})
     void runtimeWithoutEllipticCurvesNamesTheMissingModule(String changes) throws Exception {
-        assertThat(run(changes)).contains("TransportException", "jdk.crypto.ec");
+        assertThat(run(changes, 1)).contains("TransportException", "jdk.crypto.ec");
     }
 
-    private String run(String changes) throws Exception {
+    private String run(String changes, int exitCode) throws Exception {
         Path output = directory.resolve("output");
         try (TransportFixture net = new TransportFixture()) {
             int port = net.start(R0, new RecordingHandler()).listenAddress().getPort();
@@ -51,6 +51,9 @@ class SecurityProvidersTest {
             try {
                 assertThat(process.waitFor(2L * RecordingHandler.PATIENCE_SECONDS, TimeUnit.SECONDS))
                         .isTrue();
+                assertThat(process.exitValue())
+                        .as("%s", Files.readString(output))
+                        .isEqualTo(exitCode);
             } finally {
                 process.destroyForcibly();
             }
