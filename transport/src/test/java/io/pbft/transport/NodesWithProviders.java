@@ -12,7 +12,6 @@ import java.net.InetSocketAddress;
 import java.security.Provider;
 import java.security.Security;
 import org.bouncycastle.jce.provider.BouncyCastleProvider;
-import org.conscrypt.Conscrypt;
 
 /** Runs a replica and a client in a separate JVM, because security providers affect the whole process. */
 final class NodesWithProviders {
@@ -23,7 +22,13 @@ final class NodesWithProviders {
         for (String change : args[1].split(" ")) {
             switch (change) {
                 case "BouncyCastle" -> Security.insertProviderAt(new BouncyCastleProvider(), 1);
-                case "Conscrypt" -> Security.insertProviderAt(Conscrypt.newProvider(), 1);
+                case "Conscrypt" ->
+                    Security.insertProviderAt(
+                            Class.forName("org.conscrypt.OpenSSLProvider")
+                                    .asSubclass(Provider.class)
+                                    .getConstructor()
+                                    .newInstance(),
+                            1);
                 case "Native" -> assertThat(NativeProvider.register()).isTrue();
                 case "-SunEC" -> Security.removeProvider("SunEC");
                 default -> throw new IllegalArgumentException(change);
