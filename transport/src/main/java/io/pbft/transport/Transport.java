@@ -442,8 +442,9 @@ public final class Transport implements AutoCloseable {
         String advice = ListenFailures.isPortTaken(address)
                 ? "Another process, perhaps an earlier " + config.self() + ", holds this port: stop it, or give "
                         + config.self() + " another port in the cluster's configuration."
-                : "The address must belong to this machine, and the port must be free and allowed for this user."
-                        + " Check the cluster's configuration.";
+                : "The address must belong to this machine, and the port must be free and allowed for this user. Check"
+                        + " the cluster's configuration. If peers reach this machine through NAT or a proxy, or the"
+                        + " replica is moving, start it with --listen and a local address such as 0.0.0.0.";
         String reason = cause instanceof UnresolvedAddressException
                 ? "the host name cannot be resolved"
                 : String.valueOf(cause.getMessage());

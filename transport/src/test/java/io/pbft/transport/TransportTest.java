@@ -446,7 +446,8 @@ class TransportTest {
         assertThatThrownBy(foreign::start)
                 .isInstanceOf(TransportException.class)
                 .hasMessageContaining("192.0.2.1:7000")
-                .hasMessageContaining("must belong to this machine");
+                .hasMessageContaining("must belong to this machine")
+                .hasMessageContaining("--listen");
     }
 
     @Test
