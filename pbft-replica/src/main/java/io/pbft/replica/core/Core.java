@@ -21,12 +21,19 @@ public interface Core {
 
     ReplicaReport report();
 
-    /** Returns the sequence number from which on the driver must not reveal a state to clients yet. */
+    /**
+     * Returns the first sequence number whose state the driver must not reveal to clients yet, or
+     * {@link Long#MAX_VALUE} if there is none. This is the first batch whose outcome is not confirmed, or 0 if the
+     * replicas' states are proven to differ.
+     */
     default long firstHeldSeq() {
         return Long.MAX_VALUE;
     }
 
-    /** Returns whether the replica has stopped expecting that it can soon reveal its latest state. */
+    /**
+     * Returns whether held responses are unlikely to be released soon, because no outcome was confirmed for several
+     * status intervals, or because the replicas' states are proven to differ.
+     */
     default boolean isConfirmationOverdue() {
         return false;
     }
@@ -54,8 +61,9 @@ public interface Core {
     }
 
     /**
-     * Returns the number of queued requests that came directly from {@code client}. Recent redundant requests count
-     * too.
+     * Returns the number of queued requests that came directly from {@code client}. The server stops reading from a
+     * client if this number is too high. Recent requests that were not queued, such as duplicates, count too, because
+     * they also had to be verified.
      */
     default int waitingOf(int client) {
         return 0;

@@ -51,9 +51,12 @@ public sealed interface Effect {
      * back and its outcome is {@link Outcome#RESULTS_FULL}.
      *
      * @param revokedClients an immutable set; see {@link io.pbft.replica.Operation#revokedClients}
-     * @param orderedDigest the digest of the committed batch. The seed differs from it if the ledger omits a request
-     * @param parentOutcome the digest of the last chained outcome
-     * @param outcomeBytes the size of its outcome from which a chained batch defers all calls
+     * @param orderedDigest the digest of the committed batch. The seed is the digest of the batch as the ledger records
+     *     it, so the two differ if the ledger omits a request
+     * @param parentOutcome the digest of the last recorded outcome. If this batch's outcome is recorded too, its digest
+     *     covers that parent, so the outcomes form a <em>chain</em> (see spec/outcomes.md)
+     * @param outcomeBytes the limit on the size of a recorded outcome. Once the batch reaches it, the remaining calls
+     *     are deferred to a later batch
      * @param knownOutcome the outcome to apply instead of running the operations, if there is one
      */
     record Execute(
@@ -77,7 +80,7 @@ public sealed interface Effect {
             this(seq, timeMillis, seed, calls, budget, Collections.emptySortedSet(), Ownership.NONE, seed);
         }
 
-        /** Creates a batch that follows no chained outcome. */
+        /** Creates a batch for a cluster that has not recorded any outcome. */
         public Execute(
                 long seq,
                 long timeMillis,
@@ -255,10 +258,17 @@ public sealed interface Effect {
         }
     }
 
-    /** Applies the changes of a repair to its base, stores the checkpoint and responds with {@link Input.StateInstalled}. */
+    /**
+     * Installs the state that a repair keeps. The repair contains it as changes to a stable checkpoint, which must be
+     * the current state. The driver applies them, stores the result as a checkpoint and responds with
+     * {@link Input.StateInstalled}.
+     */
     record InstallKeptState(KeptState kept) implements Effect {}
 
-    /** Retires the pinned jar of a service before the next {@link Execute}. It has no effect on any other name. */
+    /**
+     * Retires the pinned jar of a service before the next {@link Execute}, as part of a repair. It has no effect if the
+     * service has no pinned jar.
+     */
     record SuspendService(String service) implements Effect {}
 
     /**
@@ -291,6 +301,9 @@ public sealed interface Effect {
      */
     record ReportClientConflict(int client) implements Effect {}
 
-    /** Reports an event to operators and tests. It does not affect the protocol. */
+    /**
+     * Reports an event to operators and tests. The driver also learns the current view from it, which it needs to
+     * discard PRE-PREPAREs of other views without verifying them.
+     */
     record ReportEvent(CoreEvent event, long view, long seq, String detail) implements Effect {}
 }

@@ -80,7 +80,8 @@ public record GenesisRegistry(
                         .map(ClusterConfig.ReplicaInfo::publicKey)
                         .toList());
         boolean prunes = Feature.RENEWAL_PRUNING.isInitialIn(cluster.clusterId());
-        // The charter defines the operators, and only proposals register clients, whatever the file lists.
+        // Under a charter, the clients and administrators in cluster.json are not registered. The operator keys come
+        // from the charter itself, and a client can be registered only through the cluster.
         boolean chartered = cluster.charter().exists();
         return new GenesisRegistry(
                 founders.requiredApprovals,

@@ -105,9 +105,16 @@ public sealed interface Input {
         public static final long STEPS_MIN = 2_000_000;
     }
 
-    /** A batch, or the start of jars after it, took at least {@link #MILLIS_MIN} on this replica. It affects no result. */
+    /**
+     * This replica needed at least {@link #MILLIS_MIN} to execute a batch, or to start jars after it. The primary has
+     * the same work and may be slower, so the replica suspends its timers for a while (rule: execution grace). The
+     * duration is local, and affects no result.
+     */
     record LongExecution(long seq, long millis) implements Input {
-        /** The slack of a deadline covers a slower execution of a shorter batch. */
+        /**
+         * Shorter executions are not reported. Even if the primary needs three times as long for them, the difference
+         * fits into the slack of a request's deadline.
+         */
         public static final long MILLIS_MIN = 15;
     }
 
@@ -133,13 +140,24 @@ public sealed interface Input {
     /** An event that an operation emitted with {@link io.pbft.checkpoint.State#emit}. */
     record Event(Bytes key, Bytes body) {}
 
-    /** The executing batch is chained, and has this outcome. The input precedes the batch's {@link Executed}. */
+    /**
+     * The driver has recorded this outcome for the running batch, and a quorum must confirm it before clients see it
+     * (see spec/outcomes.md). The input precedes the batch's {@link Executed}.
+     */
     record OutcomeChained(OutcomeRecord outcome) implements Input {}
 
-    /** After the running batch, no jar may change until the state is stable (rule: checkpoint before a jar change). */
+    /**
+     * Jars are active after the running batch, but none of them has its outcomes confirmed, so the replicas may have
+     * diverged without noticing. If the next batch changes a jar, it must therefore wait until the current state is a
+     * stable checkpoint (rule: checkpoint before a jar change).
+     */
     record UnconfirmedJarActive(long seq) implements Input {}
 
-    /** The running batch is not chained, and an earlier execution of it had a different outcome. */
+    /**
+     * This replica has executed the running batch before, and the checksum that it stored then differs from the new
+     * one. Clients may have received the earlier results, so a repair that is executing the batch must normally stop.
+     * This cannot happen to a batch whose outcome is journaled, because that batch is not executed again.
+     */
     record OutcomeDiffered(long seq) implements Input {}
 
     /** An {@link Effect.JournalConfirmation} completed. */

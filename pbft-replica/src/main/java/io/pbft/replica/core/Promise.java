@@ -58,7 +58,11 @@ public sealed interface Promise {
     /** A CHECKPOINT for a state that is already durable. */
     record SendCheckpoint(Checkpoint checkpoint) implements Promise {}
 
-    /** An OUTCOME. It needs no entry, because it follows its outcome or its accepted repair in the journal. */
+    /**
+     * An OUTCOME, which is a vote for a batch's outcome or the announcement of an accepted repair. The vote itself is
+     * not journaled, because that outcome or repair is already stored, and a restarted replica derives the same vote
+     * from it. The vote still waits until all earlier entries are durable.
+     */
     record SendOutcome(OutcomeVote vote) implements Promise {}
 
     /** A VIEW-CHANGE. The replica never votes in a lower view afterwards. */

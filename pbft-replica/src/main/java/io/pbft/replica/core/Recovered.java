@@ -112,7 +112,11 @@ public record Recovered(
                 OutcomeHistory.EMPTY);
     }
 
-    /** Adds an accepted repair unless it has ended. A rejoining replica abstains beyond the end of any repair. */
+    /**
+     * Returns a copy with the repair that this replica accepted before it restarted, unless the repair belongs to a
+     * different era or a stable checkpoint has reached its end. A rejoining replica ignores the repair too. An accepted
+     * repair forbids votes until its end, but a rejoin already forbids them up to a later sequence number.
+     */
     public Recovered withRepair(RepairFile file, Era era) {
         boolean pending = !rejoining
                 && file.repair().era() == era.number()

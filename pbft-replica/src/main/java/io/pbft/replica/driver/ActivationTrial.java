@@ -63,7 +63,11 @@ public final class ActivationTrial {
     private static final int TIMER_ROUNDS = 26;
     private static final int BATCHES_PER_ROUND = 4;
 
-    /** A later deadline probably stands for "never", and could overflow the arithmetic of a correct service. */
+    /**
+     * The trial fires no timer that is more than 100 years away. A service probably uses such a deadline to mean
+     * "never". Advancing the agreed time that far could overflow its arithmetic, and the trial would report a failure
+     * that no real cluster can meet.
+     */
     private static final Duration HORIZON = Duration.ofDays(36_525);
 
     private final StateStore store;
@@ -77,7 +81,10 @@ public final class ActivationTrial {
     /** The writes of the current batch by position, if there is a listener. */
     private final Map<Integer, List<StateWrite>> writes = new TreeMap<>();
 
-    /** The exceptions of the current batch by their replicated text. */
+    /**
+     * The exceptions of the current batch, keyed by the error text that became their result. A result contains only
+     * that text, so {@link #report} uses this map to find the exception behind it.
+     */
     private final Map<Bytes, Exception> failures = new TreeMap<>();
 
     private Consumer<Effects> listener = effects -> {};
@@ -129,7 +136,9 @@ public final class ActivationTrial {
             }
         });
         Ownership agreed = owners.get();
-        // Queries come from client 0, which must have an organization even if it was revoked.
+        // The trial sends its queries as client 0. A service may expect every caller to belong to an organization, but
+        // client 0 has none if it was revoked. Clients without an owner are therefore assigned to the first
+        // organization.
         this.ownership = new Ownership(
                 agreed.organizations(),
                 agreed.owners(),
@@ -235,8 +244,10 @@ public final class ActivationTrial {
     }
 
     /**
-     * Advances the time and fires a bounded number of timers. The elapsed time at least doubles in each round, so a
-     * repeating timer cannot hide a deadline of the service that is up to a year away.
+     * Advances the agreed time and fires a bounded number of timers. If the time moved only to the next deadline, a
+     * timer that repeats every second would use up all rounds, and the trial would never reach the service's later
+     * timers. Round r therefore moves the time to at least 2^r seconds after the start, so the last round reaches about
+     * one year.
      */
     public void passDeadlines(String service, Runnable afterBatch) {
         passDeadlines(service, TIMER_ROUNDS, batch -> batch < BATCHES_PER_ROUND, afterBatch);

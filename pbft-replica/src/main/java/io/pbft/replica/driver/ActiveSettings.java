@@ -46,7 +46,10 @@ import org.jspecify.annotations.Nullable;
  * <p>Only {@link #get}, {@link #jars}, {@link #rules}, {@link #featureLevel} and {@link #quotas} are thread-safe.
  */
 final class ActiveSettings {
-    /** The entries and bytes after which one batch stops measuring. They affect the replicated state. */
+    /**
+     * The entries and bytes after which one batch stops measuring the state. The progress of the measurement is
+     * replicated, so changing these limits would make replicas of different releases diverge.
+     */
     private static final int MEASURED_ENTRIES_PER_BATCH = 1_024;
 
     private static final int MEASURED_BYTES_PER_BATCH = 4 << 20;
@@ -95,7 +98,11 @@ final class ActiveSettings {
                 .findFirst();
     }
 
-    /** A restored cluster or a successor inherits the entry, but also has the features of the release that created it. */
+    /**
+     * Decodes the stored settings, and raises their feature level to at least the level that this cluster started with.
+     * A restored cluster or a successor copies the entry from the old cluster's backup. The release that created the
+     * new cluster may have started it at a higher level than that entry names.
+     */
     private StoredSettings decode(Bytes value) {
         return StoredSettings.decode(value).withLevelAtLeast(initialSettings.featureLevel());
     }
@@ -153,14 +160,18 @@ final class ActiveSettings {
         return storedSettings.needsCheckpointBeforeJarChange();
     }
 
-    /** Returns every value of this class that the last batch may have changed, as system entries. */
+    /**
+     * Returns the settings, the next timer deadline and the changed quotas after the last batch, as system entries.
+     * They are part of the batch's outcome, because a replica that applies the outcome instead of executing the batch
+     * cannot compute them.
+     */
     SortedMap<Bytes, Optional<Bytes>> outcomeEntries() {
         SortedMap<Bytes, Optional<Bytes>> entries = withOwnEntries(Map.of());
         quotas.addOutcome(entries);
         return entries;
     }
 
-    /** Reverses {@link #outcomeEntries}. */
+    /** Adopts the values that {@link #outcomeEntries} recorded when the batch was executed. */
     void applyOutcomeEntries(Map<Bytes, Optional<Bytes>> entries) {
         entries.forEach((key, value) -> {
             if (SystemEntry.SETTINGS.matches(key)) {
@@ -173,7 +184,10 @@ final class ActiveSettings {
         });
     }
 
-    /** Returns the rules that a change would record now. */
+    /**
+     * Returns the {@link JarRules} to store if this change is activated at the current feature level, or empty if the
+     * jar gets none.
+     */
     Optional<JarRules> rulesFor(Action.ChangeJar change) {
         if (change.minSteps() > 0) {
             if (!isActive(Feature.MINIMUM_PRICE)) {
@@ -268,8 +282,10 @@ final class ActiveSettings {
     }
 
     /**
-     * Applies an approved change of a quota. A change that administrators signed starts a new revision, which prevents its
-     * replay. A quota from a proposal does not, because that would invalidate the proposals that name this revision.
+     * Applies an approved change of a quota. A change that administrators signed names the revision of the settings
+     * that it applies to. It increments that revision, so that the same change cannot be applied twice. A quota from a
+     * proposal leaves the revision unchanged, because other proposals that name this revision would otherwise become
+     * invalid.
      */
     AdminResult.ChangeResult applyChange(QuotaChange.Approved approved) {
         ClusterSettings old = get();
@@ -320,7 +336,12 @@ final class ActiveSettings {
         storedSettings = meter.commit(storedSettings);
     }
 
-    /** Returns the services to reject behind layers. It is empty until the {@link LayerChecks} are active. */
+    /**
+     * Returns the disabled services that layers must reject. {@link #requireEnabled} sees only the outermost operation,
+     * so a bundle or a timer could still reach a disabled service inside it. The set is empty until the
+     * {@link LayerChecks} are active, because earlier releases run such calls, and all replicas must produce the same
+     * result.
+     */
     Set<BuiltInService> disabledBehindLayers() {
         return isActive(Feature.LAYER_CHECKS) ? get().disabled() : Set.of();
     }
@@ -338,13 +359,20 @@ final class ActiveSettings {
     }
 
     /**
-     * Raises the {@link FeatureLevel} or reads it, and returns whether the request did so. At the base level, all other
-     * requests must fail as in release 0.5.0. That includes the query, which needs no approval.
+     * Handles a request to raise or read the {@link FeatureLevel}. Returns false if the caller must treat it as a
+     * request for an unknown service instead.
+     *
+     * <p>Until the level is first raised, some replicas may run release 0.5.0, which has no feature levels and fails
+     * these requests. The error is a replicated result, so this release must fail them in the same way, except for the
+     * approved request that raises the level. Even a query of the level must fail. It needs no approval, so a single
+     * administrator could otherwise make the replicas diverge.
      */
     boolean applyLevelChange(ServiceChange change) {
         if (change.fromVersion() == featureLevel() && change.toVersion() > featureLevel()) {
             if (change.toVersion() > FeatureLevel.NEWEST) {
-                // An exception would become the result, while upgraded replicas activate the level.
+                // This release does not know the requested level, so the replica must halt, which an Error does. An
+                // ordinary exception would become the operation's result. This replica would then record a failure
+                // while upgraded replicas activate the level, and their states would diverge.
                 throw new Releases.MissingReleaseError(FeatureLevel.describeUnsupported(change.toVersion()));
             }
             storedSettings = storedSettings.withLevelAtLeast(change.toVersion());
@@ -357,8 +385,9 @@ final class ActiveSettings {
     }
 
     /**
-     * Activates the {@link LayerChecks} or reads their version, and returns whether the request did so. Before the
-     * activation, all other requests must fail as in release 0.4.0. That includes the query, which needs no approval.
+     * Handles a request to activate the {@link LayerChecks} or to read their version. Returns false if the caller must
+     * treat it as a request for an unknown service instead. Before the activation, some replicas may run release 0.4.0,
+     * so every other request must fail as it does there, for the reason given at {@link #applyLevelChange}.
      */
     boolean applyLayerChange(ServiceChange change) {
         if (isActive(Feature.LAYER_CHECKS)) {

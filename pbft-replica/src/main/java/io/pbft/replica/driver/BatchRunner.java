@@ -12,7 +12,14 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
 
-/** Computes the outcome of a batch, or applies an outcome that is already known. See spec/outcomes.md. Not thread-safe. */
+/**
+ * Executes a batch, or applies its recorded outcome if that is already known. Not thread-safe.
+ *
+ * <p>A batch is <em>chained</em> if the replicas compare its outcome before they reveal it to clients. The outcome is
+ * then recorded, and its digest covers that of the previous chained batch. If the replica reaches the batch again, for
+ * example after a restart, it applies the record and does not call the service, which might compute something different
+ * the second time. See spec/outcomes.md.
+ */
 record BatchRunner(OperationRunner operations, StateStore store, ActiveSettings settings) {
     /** @param outcome empty unless the batch is chained */
     record Finished(Input.Executed executed, Optional<OutcomeRecord> outcome) {}
@@ -21,7 +28,9 @@ record BatchRunner(OperationRunner operations, StateStore store, ActiveSettings 
         if (batch.knownOutcome().isPresent()) {
             return new Finished(apply(BatchOutcome.decode(batch.knownOutcome().get())), batch.knownOutcome());
         }
-        // A migration may fail on some replicas, so the attempt decides whether an activation is chained.
+        // A batch that tries to change a jar is chained even if the change fails. The jar's migration may succeed on
+        // some replicas and fail on others. If only a success were chained, the replicas on which it failed would reply
+        // without comparing their outcome.
         if (batch.isNull() || !(settings.confirmsOutcomes() || changesJar(batch))) {
             return new Finished(operations.execute(batch), Optional.empty());
         }

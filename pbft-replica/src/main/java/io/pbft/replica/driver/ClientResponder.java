@@ -10,7 +10,10 @@ import io.pbft.replica.outcome.HeldResponses;
 import java.util.List;
 import java.util.function.BooleanSupplier;
 
-/** Sends all messages of a driver to clients, and holds them while the core must not reveal their state. Not thread-safe. */
+/**
+ * Sends all of a driver's messages to clients. A message is held back if it reveals a state that this replica may still
+ * have to discard, such as the result of a batch whose outcome no quorum has confirmed yet. Not thread-safe.
+ */
 final class ClientResponder {
     private static final int REPLY_OVERHEAD_BYTES = 128;
 
@@ -20,7 +23,11 @@ final class ClientResponder {
     private final ReplySealer replySealer;
     private final HeldResponses held = new HeldResponses();
 
-    /** Replies up to this sequence number answer retransmissions or rejected requests. */
+    /**
+     * The highest sequence number for which replies were sent or held. Further replies up to this number answer
+     * retransmitted or rejected requests. While they are held, they count against their own client's memory limit, so
+     * that a client that keeps retransmitting cannot displace the replies to new batches.
+     */
     private long repliedSeq;
 
     private int awaitedSyncs;
@@ -85,7 +92,10 @@ final class ClientResponder {
         dependencies.journal().append(List::of, () -> awaitedSyncs--);
     }
 
-    /** Also waits for the entries that the effects of the current step will append. */
+    /**
+     * Like {@link #holdUntilDurable}, but also waits for the entries that the effects of the current step have yet to
+     * append. Responses are held from now on, and the wait for the journal starts after the next step.
+     */
     void holdUntilStepIsDurable() {
         awaitsEndOfStep = true;
     }

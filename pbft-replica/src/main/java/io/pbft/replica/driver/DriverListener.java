@@ -50,7 +50,8 @@ public interface DriverListener {
      * Reports the end of a batch other than a null request, before any reply. Returns false if an earlier execution of the
      * batch had a different outcome.
      *
-     * @param checksum the checksum of the outcome, or empty if the batch is chained
+     * @param checksum the checksum of the outcome, or empty if the batch is chained (see spec/outcomes.md). The journal
+     *     has the whole outcome of such a batch, so it is never computed a second time
      */
     default boolean onBatchExecuted(Effect.Execute batch, OptionalLong checksum) {
         return true;

@@ -14,8 +14,9 @@ import org.jspecify.annotations.Nullable;
 /**
  * Measures the net growth of the state during one operation, and checks it against the size limit and the quotas.
  *
- * <p>Every write is charged to one client, whose usage is never rounded down. If every writer has a quota, the growth of the
- * state is therefore at most the sum of their usage, regardless of who deletes whose data.
+ * <p>Every write is charged to one client, and a deletion is credited to the client that deletes, regardless of who
+ * wrote the data. A client's usage stops at zero, so it is never less than the net growth that the client has caused.
+ * If every writer has a quota, the state therefore grows by at most the sum of their usage.
  *
  * <p>The error messages become replicated results. Rewording them makes replicas diverge during a rolling upgrade. Not
  * thread-safe.
@@ -32,7 +33,11 @@ final class GrowthMeter implements SizeLimit {
         final @Nullable ClientQuota quota;
         long growthBytes;
 
-        /** The part of the growth that can fail an operation because it exceeds the allowance for exempt writes. */
+        /**
+         * The part of the growth that counts for the bound on exempt writes ({@link #EXEMPT_BYTES_MAX}). An operation
+         * fails on that bound only if it has increased this value. See {@link #chargeTo} for the growth that is left
+         * out.
+         */
         long boundedBytes;
 
         Account(@Nullable ClientQuota quota) {
@@ -165,7 +170,11 @@ final class GrowthMeter implements SizeLimit {
             return exempt(work);
         } finally {
             if (isLevel5 && client == NO_CLIENT) {
-                // A service's own work does not fail the sender, even if a nested call charges it to that client.
+                // Work for NO_CLIENT is the service's own, but it may charge its writes to a client in a nested call.
+                // For example, a guest charges its owner. If that client also sent this operation, the writes would
+                // count toward its bound on exempt writes. The operation would fail once the bound is reached, and the
+                // guest would stop. The writes are therefore left out of the bound, but still count as the client's
+                // usage.
                 enclosing.boundedBytes = Math.min(boundedBefore, enclosing.boundedBytes);
             }
             account = enclosing;

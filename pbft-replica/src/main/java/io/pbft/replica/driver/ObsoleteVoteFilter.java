@@ -38,8 +38,10 @@ import org.jspecify.annotations.Nullable;
  * undetected if the vote for the correct batch arrives after it is needed. This is acceptable, because evidence
  * collection is best effort.
  *
- * <p>Any replica can fill a batch with signatures of its own keys. An expensive batch is therefore discarded if it is proposed
- * for a different view, precedes the window, or is a body that this replica has not requested from its sender.
+ * <p>The filter also discards batches. A faulty replica can generate keys and fill a batch with their signatures, so
+ * that verifying it takes seconds and stalls ordering. A batch that may be expensive to verify is therefore discarded
+ * if this replica has no use for it: if it is proposed for a different view, precedes the window, or is a body that
+ * this replica has not requested from its sender.
  *
  * <p>Thread-safe. A stale read costs a verification or, at the start of a view, the retransmission of a PRE-PREPARE.
  */
@@ -97,7 +99,11 @@ public final class ObsoleteVoteFilter {
         }
     }
 
-    /** Each fetch admits one body from that peer, so a sender can neither replay a batch nor displace another's response. */
+    /**
+     * Returns whether this replica has requested the batch from that peer, and forgets the request. Each request admits
+     * only one response, so a peer cannot have the same expensive batch verified repeatedly. The requests are recorded
+     * per peer, so a faulty peer cannot use up a request that was sent to a correct one.
+     */
     private synchronized boolean takeRequest(NodeId from, Digest digest) {
         Set<Digest> requested = requestedBatches.get(from);
         return requested != null && requested.remove(digest);
@@ -127,7 +133,9 @@ public final class ObsoleteVoteFilter {
     public boolean isObsolete(NodeId from, Message message) {
         if (message instanceof ProposedBatch proposed) {
             PrePrepare header = proposed.prePrepare().statement();
-            // The verifier rejects the next era's PRE-PREPAREs cheaply, and the server retains them for that era.
+            // A PRE-PREPARE of the next era also has a different view, but must pass. The server keeps it until this
+            // replica has entered that era. Passing it costs little, because the verifier rejects it for the current
+            // era without checking the batch.
             boolean isOtherView = header.view() != view && Era.of(header.view()) == Era.of(view);
             return farBehind || ((isOtherView || header.seq() <= stableSeq) && isExpensive(proposed.batch()));
         }

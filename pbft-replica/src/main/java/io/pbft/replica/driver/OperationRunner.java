@@ -88,7 +88,10 @@ final class OperationRunner {
     /** The budget of the current batch, or null below its feature level. */
     private @Nullable WorkBudget workBudget;
 
-    /** The remaining share of the timers in the current batch's outcome (rule: outcome budget). */
+    /**
+     * The bytes that timers may still add to the current batch's outcome. They get half of the batch's limit, because
+     * they run first and could otherwise cause every client's operation to be deferred (rule: outcome budget).
+     */
     private long timerOutcomeBytes;
 
     /** Whether the current batch may have changed the next deadline. */
@@ -133,7 +136,7 @@ final class OperationRunner {
                 (key, value) -> value.ifPresentOrElse(present -> state.put(key, present), () -> state.delete(key)));
     }
 
-    /** Executes a chained batch, and adds its writes to {@code writes}. */
+    /** Executes a batch whose outcome is recorded (see {@link BatchRunner}), and adds its writes to {@code writes}. */
     Input.Executed execute(Effect.Execute batch, List<BatchOutcome.CallWrites> writes) {
         outcomeWrites = writes;
         position = 0;
@@ -151,7 +154,10 @@ final class OperationRunner {
                 batch.seq(), results, settings.featureLevel(), firedTimers, nextTimerMillis(), deferredCalls);
     }
 
-    /** Returns the local measurement of the last batch, unless all of its clients were cheap. */
+    /**
+     * Returns the steps that this replica measured for each expensive client of the last batch, or empty if there was
+     * none. The core uses them to slow those clients down.
+     */
     Optional<Input.WorkMeasured> measuredWork() {
         return Optional.ofNullable(workBudget)
                 .map(budget -> budget.localSteps(Input.WorkMeasured.STEPS_MIN))
@@ -193,7 +199,9 @@ final class OperationRunner {
             position = results.size();
             if (call.client() >= Administrators.FIRST_ID) {
                 results.add(runAdminOperation(call, batch, budgetMeter, events));
-                // The operation may have raised the feature level, or have retired or revived a service.
+                // The operation may have raised the feature level, which can enable timers. It may also have retired a
+                // service or activated a retired one, which pauses or resumes that service's timers. The next deadline
+                // must therefore be computed again.
                 activateTimers();
                 timersChanged = true;
                 continue;
@@ -216,7 +224,10 @@ final class OperationRunner {
         return results;
     }
 
-    /** The timers always count as one client. */
+    /**
+     * Returns the number of shares into which the batch budget is divided: one for each client of the batch, and one
+     * for all timers together, even if none is due.
+     */
     private static long countClients(Effect.Execute batch) {
         return 1
                 + batch.calls().stream()
@@ -257,23 +268,33 @@ final class OperationRunner {
                     seq,
                     timer.route().concat(timer.content()));
             position = -1 - index;
-            // Only a replica that has just started loads the jars here, so that work must not count.
+            // A replica that has just started may have to load the jars here, while its peers loaded them long ago. If
+            // that work counted against the batch budget, this replica could defer calls that its peers execute, and
+            // its state would diverge.
             CallWork.ofThisThread().runUncounted(versions::useActiveJars);
             OperationView view = openView(timer.payer(), events);
-            // The result is only hashed for the ledger, so it counts against no budget.
+            // The result budget limits the results that are cached for clients. A timer's result is not cached, so it
+            // is not charged to that budget.
             return closeView(view, runCatching(OperationFailure.Kind.TIMER, FiredTimer.CLIENT, () -> work.apply(view)));
         };
         return DueTimers.fire(
                 store.state(), context, workBudget, keepsPayloads, next, stateMachine::apply, transactions);
     }
 
-    /** Suspends a service for a repair. The null request that follows updates the next deadline. */
+    /**
+     * Suspends a service for a repair, which also pauses its timers. The repair executes a null request next, and that
+     * batch computes the next deadline without those timers.
+     */
     void suspend(String service) {
         settings.suspend(service);
         timersChanged = true;
     }
 
-    /** Takes over the timers of the timer layers, once the cluster has the feature level. */
+    /**
+     * Sets up the replica's own timer schedule, once, when the cluster reaches the feature level for it. Until then,
+     * only a timer layer around a service keeps timers, and it fires them when an operation arrives. Each such layer
+     * gets an alarm in the schedule, so that its timers also fire in an idle cluster.
+     */
     private void activateTimers() {
         if (settings.nextTimerMillis().isEmpty() && settings.isActive(Feature.SERVICE_TIMERS)) {
             GrowthMeter meter = settings.newGrowthMeter(SizeLimit.NO_CLIENT, granted);
@@ -306,7 +327,7 @@ final class OperationRunner {
         return new TimerSchedule(store.state()).earliest(settings::isPaused);
     }
 
-    /** Returns the state that the state machine receives. */
+    /** Returns the view for the state machine, which includes access to the timers once they are activated. */
     private State withTimers(OperationView view, int client) {
         return settings.nextTimerMillis().isEmpty()
                 ? view
@@ -413,7 +434,9 @@ final class OperationRunner {
     private void requireAvailable(Operation operation) {
         Bytes payload = operation.payloadView();
         settings.requireEnabled(payload);
-        // Services checks every operation behind its layers, but a state machine need not use that class.
+        // A grant can restrict a client to certain services. The class Services enforces that, but an application can
+        // supply a state machine that does not use Services. Without this check, a restricted client could call such a
+        // state machine.
         operation.ownership().granted().checkUnnamedService(operation.client(), payload);
     }
 

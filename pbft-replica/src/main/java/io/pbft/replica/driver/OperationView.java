@@ -232,7 +232,11 @@ public final class OperationView implements State {
         }
     }
 
-    /** Counts only the last write of each key, because a deterministic service may reach it in different ways. */
+    /**
+     * Returns the steps that the writes cost in the batch budget, which must be equal on all replicas. Only the last
+     * write of each key counts. A service may reach the same final values through different intermediate writes on
+     * different replicas, and counting those could make the replicas defer different calls.
+     */
     private long keptWriteSteps() {
         long steps = 0;
         for (Map.Entry<Bytes, Optional<Bytes>> write : finalValues.entrySet()) {
@@ -267,7 +271,9 @@ public final class OperationView implements State {
             storeFailure = e;
             throw e;
         } catch (Error e) {
-            // A pinned jar or the application may turn errors into results, but an error of the store is local.
+            // The application, or the code that runs a pinned jar, may catch this error and return a result. But the
+            // error occurred only in this replica's store, so the peers would have a different result. Record it, so
+            // that end() throws it again and the replica halts.
             storeError = e;
             throw e;
         }

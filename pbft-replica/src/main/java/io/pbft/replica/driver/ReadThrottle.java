@@ -43,18 +43,27 @@ final class ReadThrottle {
     /** A query with up to this many steps is too short to make a primary miss a deadline. */
     private static final long SHORT_QUERY_STEPS = 500_000;
 
-    /** A primary weights the steps above this, so that a stream of short queries leaves it time for ordering. */
+    /**
+     * A primary charges a query extra for its steps above this number. Otherwise, a stream of queries that each stay
+     * below {@link #SHORT_QUERY_STEPS} could take most of its time, and slow down ordering indefinitely.
+     */
     static final long CHEAP_QUERY_STEPS = 50_000;
 
     private static final int LONG_QUERY_WEIGHT = 3;
 
-    /** A primary drops a client's reads while the steps of its longer queries add up to more than this. */
+    /**
+     * A primary runs no reads of a client while that client's total of steps above {@link #SHORT_QUERY_STEPS} exceeds
+     * this limit. The backups still answer them.
+     */
     private static final long LONG_QUERY_STEPS_MAX = 30_000_000;
 
-    /** One default work limit in 100 s, which is slower than the refill of the primary's delay budget. */
+    /**
+     * The rate at which that total decays. It allows a client one query of the default work limit every 100 s. The
+     * primary's delay budget refills by more in that time than such a query costs, so one client's queries cannot get a
+     * correct primary replaced.
+     */
     private static final int LONG_QUERY_STEPS_PER_MILLI = 100;
 
-    /** A queued read and the tick in which it arrived. */
     private record QueuedRead(Effect.RunQuery query, long arrivalTick) {
         int bytes() {
             return READ_OVERHEAD_BYTES + query.operation().size();
@@ -99,7 +108,11 @@ final class ReadThrottle {
     /** The moving average of clients served per tick, multiplied by {@value #SMOOTHING_TICKS}. */
     private long scaledMeanActiveCount;
 
-    /** Clients order a read after a quarter of the request timeout. Half of that time is left for the network. */
+    /**
+     * Creates a throttle whose queued reads expire after an eighth of the request timeout. A client waits for a quarter
+     * of that timeout before it submits the read as an ordered operation, and a later reply would be wasted. The other
+     * eighth is left for the network.
+     */
     ReadThrottle(ProtocolParameters parameters, long bytesPerTickMax) {
         this.bytesPerTickMax = bytesPerTickMax;
         this.longQueryStepsPerTick = (long) LONG_QUERY_STEPS_PER_MILLI * parameters.tickMillis();
@@ -135,9 +148,11 @@ final class ReadThrottle {
     }
 
     /**
-     * Returns the client's recently dropped reads as an equivalent number of requests. The count decays on every tick
-     * by half the reads that fit into the client's share, because a replica that is slower than the quorum regularly
-     * drops reads of correct clients.
+     * Returns the client's recently dropped reads as an equivalent number of waiting requests. The server stops reading
+     * from a client with too many waiting requests, so this also slows down a client that floods it with reads.
+     *
+     * <p>A replica that is slower than the quorum regularly drops reads of correct clients, which must not add up to a
+     * penalty. The count therefore decays on every tick, by half the reads that fit into the client's share.
      */
     int droppedReadPenalty(int client) {
         ClientQueue lane = clientQueues.get(client);
@@ -151,8 +166,12 @@ final class ReadThrottle {
     }
 
     /**
-     * Makes a client wait after a long query, so that a whole agreement fits before its next one. A primary is stricter, because
-     * the backups cannot see that work and would blame the primary for the delay.
+     * Charges a client extra for a long query, which delays its next one. Queries run on the thread that also handles
+     * votes, and a batch needs several rounds of messages. Without a gap between long queries, each round would wait
+     * for one of them.
+     *
+     * <p>A primary is stricter. The backups cannot see the queries that it runs, so they would blame it for the delay
+     * and replace it.
      */
     void chargeLongQuery(int client, long steps, boolean isPrimary) {
         ClientQueue lane = clientQueues.computeIfAbsent(client, other -> new ClientQueue());
@@ -169,14 +188,15 @@ final class ReadThrottle {
         return Math.max(shareBytesMin, bytesPerTickMax / clients);
     }
 
-    /** Charges a read of {@code bytes} to the client. */
     void charge(int client, int bytes) {
         charge(clientQueues.computeIfAbsent(client, other -> new ClientQueue()), bytes);
     }
 
     private void charge(ClientQueue lane, int bytes) {
         lane.chargedBytes += READ_OVERHEAD_BYTES + bytes;
-        // The query has ended, so only its own client owes the work beyond one tick.
+        // Charge the shared budget for at most one tick. The query has already run, so a larger debt would save no
+        // time, and would block the reads of all other clients for many ticks. Only the query's own client pays the
+        // full cost.
         chargedBytes += Math.min(READ_OVERHEAD_BYTES + bytes, BYTES_PER_TICK_MAX);
     }
 

@@ -134,13 +134,19 @@ public final class ReplayDriver {
     }
 
     private void collectDetails(Input.TimerResult timer) {
-        // The writes of a failed timer only record its failure.
+        // Timers have the positions -1, -2 and so on. A failed timer has writes too, but they only record its failure,
+        // because the writes of its handler were rolled back.
         List<StateWrite> writes = writesByCall.getOrDefault(-1 - details.size(), List.of());
         details.add(new Details(
                 FiredTimer.CLIENT, timer.result().content(), Optional.empty(), writes, Optional.of(timer.operation())));
     }
 
-    /** Replies follow the order of the calls, except that rejected operations and those of the registry have no call. */
+    /**
+     * Pairs each reply with the writes of its call. Replies are in the order of the calls, with three exceptions. The
+     * quota changes at the start of a batch are calls without a reply. A rejected operation has a reply but no call. So
+     * does an administrative operation that the core executes itself, but those replies come last and do not shift the
+     * others.
+     */
     private void collectDetails(List<Effect.UnsignedReply> replies) {
         int call = execution.quotaCallCount();
         for (Effect.UnsignedReply reply : replies) {
@@ -196,7 +202,8 @@ public final class ReplayDriver {
         store.takeCheckpoint(seq, settings.addToSystemChanges(systemChanges), root -> {
             checkpointsInFlight--;
             execution.onSnapshotTaken(seq);
-            // The core keeps a record of each checkpoint above its low water mark.
+            // A replay receives no CHECKPOINT votes, so no checkpoint ever becomes stable. Advance the low water mark
+            // with a certificate without signatures, or the core would keep a record of every checkpoint forever.
             state.advanceLowWaterMark(new CheckpointCertificate(seq, root, List.of()));
         });
     }

@@ -106,7 +106,10 @@ public final class ReplicaDriver {
     /** The limit on result bytes of unordered reads per tick, for all clients together. */
     public static final long READ_BYTES_MAX = ReadThrottle.BYTES_PER_TICK_MAX;
 
-    /** The charge for an unanswered read, which has searched the disk for a jar. */
+    /**
+     * The read budget that a query uses if it cannot run because a jar is missing. It returns no result, but each
+     * attempt searches the disk for the jar, so it must not be free.
+     */
     private static final int MISSING_JAR_COST_BYTES = 1 << 20;
 
     private final Config config;
@@ -283,8 +286,9 @@ public final class ReplicaDriver {
     }
 
     /**
-     * Returns the batch of {@link Core#divergentOutcome}, or else a batch that a peer disputes. Must be called on the
-     * driver's thread.
+     * Returns a batch on whose outcome the replicas disagree, for diagnostics. This is the batch of
+     * {@link Core#divergentOutcome} if no outcome has a quorum, or else a batch for which a peer voted for a different
+     * outcome than this replica. Must be called on the driver's thread.
      */
     public Optional<DivergentBatch> divergentBatch() {
         return core.divergentOutcome()
@@ -333,7 +337,11 @@ public final class ReplicaDriver {
         return settings.quotas().fullest(count);
     }
 
-    /** A transfer that started during the write replaces the state again, so execution must wait for that transfer. */
+    /**
+     * Reports the state from a repair file to the core once it is durable, unless a state transfer has started in the
+     * meantime. That transfer will replace the state again and report it. If both were reported, the core would resume
+     * execution after the first report, and halt on the second, which it no longer expects.
+     */
     private void onKeptStateWritten(Input.StateInstalled state) {
         if (!stateSync.isActive()) {
             onStateInstalled(state);
@@ -374,7 +382,17 @@ public final class ReplicaDriver {
         }
     }
 
-    /** If so, only the checkpoint shows a repair that replies are no longer held (rule: repair keeps executed batches). */
+    /**
+     * Returns whether the installed state once had its outcomes confirmed, but no active jar requires that now.
+     * Responses must then wait until the proof of this checkpoint is in the journal (rule: repair keeps executed
+     * batches).
+     *
+     * <p>Suppose that the journal has an outcome that was never confirmed. The replica then lets a repair drop the
+     * batches after that outcome, because it has held their replies. Installing this state releases the replies, and no
+     * further confirmation will be journaled, so only the checkpoint's proof records that fact. If the replica replied
+     * and crashed before the proof was durable, it could later accept a repair that drops a batch whose result a client
+     * has received.
+     */
     private boolean hasChainEnded(Input.StateInstalled state) {
         return !settings.confirmsOutcomes()
                 && state.systemEntries().stream().anyMatch(entry -> SystemEntry.LAST_OUTCOME.matches(entry.key()));
@@ -448,7 +466,9 @@ public final class ReplicaDriver {
         } else if (effect instanceof Effect.SendReplies e) {
             responder.sendReplies(e);
         } else if (effect instanceof Effect.SubmitRequest e) {
-            // A learner must not report that it is ready while it could execute nothing.
+            // This request reports that a learner is ready to become a member. A learner executes nothing, so it has
+            // not needed the jars yet. Load them now, and halt if one is missing. Otherwise the cluster would admit a
+            // member that halts on its first batch.
             operationRunner.versions.useActiveJars();
             dependencies.outbox().broadcast(learnerSealer.seal(e.request()).message());
         } else if (effect instanceof Effect.RunQuery e) {
@@ -501,7 +521,9 @@ public final class ReplicaDriver {
         BatchRunner.Finished finished = new BatchRunner(operationRunner, dependencies.store(), settings).run(batch);
         recentBatches.retainDisputed(peerVotes.differingOutcomeSeq());
         recentBatches.add(finished.outcome(), batch, core.firstHeldSeq());
-        // No other input may see the new state before the core holds its responses.
+        // The batch has changed the state, but the core does not know yet that this state needs confirmation. Put that
+        // input at the front of the queue. If an earlier input were handled first, it could send a client a response
+        // from the unconfirmed state.
         finished.outcome().ifPresent(outcome -> pendingInputs.addFirst(new Input.OutcomeChained(outcome)));
         if (finished.outcome().isPresent() && batch.knownOutcome().isEmpty()) {
             dependencies
@@ -535,7 +557,10 @@ public final class ReplicaDriver {
             handle(new Input.UnconfirmedJarActive(batch.seq()));
         }
         if (mayHaveUnsyncedOutcome && (hasUnconfirmedJar || batch.isNull() || config.isCheckpoint(batch.seq()))) {
-            // A checkpoint may follow, and a restarted replica votes for its chain (rule: outcome before vote).
+            // The core may take a checkpoint after this batch, so the journaled outcomes must be durable first. A
+            // replica that restarts from a checkpoint votes for the last outcome in it. If the crash had lost the
+            // journal's records, a later rollback could execute those batches again, and the replica could compute and
+            // vote for a different outcome (rule: outcome before vote).
             mayHaveUnsyncedOutcome = false;
             dependencies.journal().append(List::of, () -> handle(finished.executed()));
         } else {
@@ -571,7 +596,12 @@ public final class ReplicaDriver {
         }
     }
 
-    /** The read still proceeds, because the client ignores the refusal unless enough replicas send one. */
+    /**
+     * Sends a refusal for a stale read that this replica would have to hold for a long time, because confirmation is
+     * overdue and no confirmed state is available. The client can then fail the read before its deadline. The read is
+     * still processed as usual, because the client ignores the refusal unless f + 1 replicas send one, and may need
+     * this replica's reply after all.
+     */
     private void refuseBlockedStaleRead(Input input) {
         if (input instanceof Input.Received received
                 && received.message().message() instanceof ReadRequest read
@@ -622,7 +652,8 @@ public final class ReplicaDriver {
             // The replica does not halt, because a state transfer may take it past the version that it lacks.
             return MISSING_JAR_COST_BYTES;
         }
-        // The bytes of the result already pay for reading them.
+        // The caller charges the client for the size of the result. Subtract that size here, so that a query that only
+        // reads and returns a large value is not charged a second time as a long query.
         long steps = CallWork.ofThisThread().localSteps() - result.content().size();
         if (steps > ReadThrottle.CHEAP_QUERY_STEPS) {
             readThrottle.chargeLongQuery(query.client(), steps, core.report().primary());
@@ -640,7 +671,10 @@ public final class ReplicaDriver {
         obsoleteVotes.onCheckpointStable(stable.seq());
         dependencies.journal().append(() -> List.of(PromiseSealer.stableCheckpointEntry(stable)), () -> {});
         if (!config.isCheckpoint(stable.seq())) {
-            // This may be the end of a repair, and the only certificate of its chain (rule: confirm before revealing).
+            // A checkpoint outside the regular intervals may be the end of a repair. Replicas do not vote on outcomes
+            // during a repair, so this proof may be the only record that the repaired outcomes are confirmed. If the
+            // replica replied and then lost the proof in a crash, it could accept a later repair that drops those
+            // outcomes (rule: confirm before revealing).
             responder.holdUntilDurable();
         }
     }

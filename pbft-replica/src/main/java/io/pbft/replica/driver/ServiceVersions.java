@@ -75,7 +75,10 @@ final class ServiceVersions {
         return pinned;
     }
 
-    /** Repeats work that changes nothing before it reports a missing jar. */
+    /**
+     * Runs {@code work}, and repeats it whenever a missing jar may have arrived. The work must not change anything
+     * before it throws a {@link MissingJarError}, because a retry does not undo the earlier attempt.
+     */
     private <T> T retryWithJar(Supplier<T> work) {
         while (true) {
             try {
@@ -89,8 +92,9 @@ final class ServiceVersions {
     }
 
     /**
-     * Returns an activation whose result is the new version. A replica that cannot run jars halts in this method, because
-     * an exception from the activation itself would become a replicated result.
+     * Returns a function that activates the jar and returns its version. This method checks beforehand that the state
+     * machine can run jars at all, and otherwise throws, which halts the replica. An exception inside the function
+     * would become the operation's result instead, and this replica would diverge from peers that activate the jar.
      */
     ToIntFunction<State> jarActivation(Operation context, Action.ChangeJar change) {
         PinnedServices services = requirePinnedServices();
@@ -113,7 +117,9 @@ final class ServiceVersions {
     int activate(ServiceChange change, State view) {
         ServiceCallTracker.ofThisThread().beginMigration(change.service());
         if (change.fromVersion() == 0 && !(stateMachine instanceof Releases)) {
-            // Clients of 0.2.0 may send this during a rolling upgrade; see ServiceChange.query.
+            // This is the version query of a 0.2.0 client. Replicas of 0.2.0 fail it unless the outermost state machine
+            // is a Releases. The error is a replicated result, so this release must fail it too, or the replicas would
+            // diverge during a rolling upgrade. See ServiceChange.activeVersionQuery.
             throw VersionedService.unversionedException();
         }
         if (namesActivation(change, FeatureLevel.SERVICE) && settings.applyLevelChange(change)) {
@@ -123,7 +129,9 @@ final class ServiceVersions {
             return LayerChecks.CHECKED_VERSION;
         }
         if (!change.isVersionQuery()) {
-            // A Releases may wrap several services, and its name need not be one of theirs.
+            // The new version may fix the bug that made a timer fail, so failed timers fire once more. The name in the
+            // change does not identify the affected services, because a Releases has its own name and may wrap several.
+            // Retry the timers of all services that have no pinned jar.
             retryFailedTimers(
                     view, name -> JarVersion.find(settings.jars(), name).isEmpty());
         }
@@ -138,7 +146,11 @@ final class ServiceVersions {
         }
     }
 
-    /** Omits the services that have moved to pinned jars, because only some replicas may still have their old code. */
+    /**
+     * Returns the versioned services that have not moved to a pinned jar. After such a move, operators may remove the
+     * old code from some replicas but not from others. If an activation could still find that code, it would have
+     * different results on those replicas.
+     */
     private List<VersionedService> unpinnedServices() {
         return stateMachine.versionedServices().stream()
                 .filter(service ->

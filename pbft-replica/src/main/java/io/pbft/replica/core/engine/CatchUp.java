@@ -102,7 +102,11 @@ final class CatchUp {
 
     private long lastIntervalExecutedSeq;
 
-    /** Separate from the rotation of decision requests, because a shared counter could skip the same replica forever. */
+    /**
+     * Selects the peer from which missing batches are fetched next. Requests for decisions rotate with a separate
+     * counter. If both advanced the same counter in each interval, each kind of request could reach only every second
+     * peer, and might never reach the peer that has the data.
+     */
     private int fetchRounds;
 
     CatchUp(
@@ -141,8 +145,9 @@ final class CatchUp {
             return;
         }
         if (complaints.shouldComplain()) {
-            // Send the complaint first. An older replica reads it as an ordinary STATUS and uses the awaited checkpoint
-            // of the last STATUS that it received.
+            // A complaint is a STATUS with a marker in the field for the awaited checkpoint. A replica of an older
+            // release does not know the marker, and takes it for a checkpoint. Send the complaint first, so that the
+            // ordinary STATUS below overwrites that value.
             out.add(new Effect.Broadcast(localStatus(true).asSlowPrimaryReport()));
             complaints.add(state.self, state.view());
         }
@@ -164,7 +169,9 @@ final class CatchUp {
     }
 
     private Status localStatus(boolean isResponse) {
-        // A rejoining replica needs a checkpoint proof from its peers, so it claims to have no stable checkpoint.
+        // A rejoining replica needs proofs of its peers' stable checkpoints to compute when it may vote again. A peer
+        // sends its proof only to a replica that reports an earlier checkpoint, so report 0 until enough proofs have
+        // arrived.
         boolean rejoining = state.isRejoining();
         boolean needsProofs = rejoining && state.rejoinBound() < 0;
         return new Status(
@@ -184,8 +191,10 @@ final class CatchUp {
      */
     private long awaitedCheckpointSeq(long abstainsUpToSeq) {
         if (checkpoints.awaited.divergenceCheckpointSeq() > 0) {
-            // The primary grants a reserved sequence number only if a replica names exactly that number.
-            // Later checkpoints cannot become stable until the states agree again.
+            // The replicas' states differ, and this replica needs an extra checkpoint to test whether they agree again.
+            // It may lie in the last interval of the window. There, the primary proposes a null request only if a
+            // replica names exactly that sequence number. Taking the maximum with the numbers below could hide it, and
+            // those checkpoints cannot become stable anyway until the states agree.
             return checkpoints.awaited.divergenceCheckpointSeq();
         }
         long toCopy = state.registry.reconfiguration().awaitedCheckpoint(state.lastExecuted(), state.lowWaterMark());
@@ -421,8 +430,10 @@ final class CatchUp {
             state.countIgnored(IgnoreReason.BATCH_FETCH_RATE_LIMITED);
             return;
         }
-        // A replica that did not receive a batch tries another peer first, and returns here after one interval at the
-        // earliest. A large batch may be in transit for longer (rule: slow links).
+        // Do not send a peer the same batch twice in quick succession. If the batch was lost, a correct peer tries a
+        // different replica first, and repeats its request here after one status interval at the earliest. A large
+        // batch may still be in transit by then, and a second copy would slow the link further, so it is blocked for a
+        // whole request timeout (rule: slow links).
         peer.batchResendAllowedTicks.values().removeIf(againTick -> state.currentTick() >= againTick);
         for (Digest digest : fetch.digests()) {
             if (peer.batchResendAllowedTicks.containsKey(digest)) {
@@ -474,9 +485,13 @@ final class CatchUp {
 
     /**
      * Returns the stable checkpoint that a replica must reach before it votes again after losing its disk, or -1 until
-     * a quorum of peers has proven their stable checkpoints. Any earlier vote is at most one window above a checkpoint
-     * that a correct replica had executed. That checkpoint is in turn at most one window above that replica's stable
-     * checkpoint.
+     * a quorum of peers has proven their stable checkpoints.
+     *
+     * <p>The bound must cover every sequence number on which the replica may have voted, because it could otherwise
+     * contradict a vote that it has forgotten. Those votes are at most one window above the checkpoint that was stable
+     * on this replica. A quorum signed that checkpoint, so one of the peers that have sent a proof is a correct signer.
+     * That peer signed within its own window, so its stable checkpoint is at most one window lower. Two windows above
+     * the highest proof therefore cover every earlier vote.
      */
     long computeRejoinBound() {
         int proven = 0;

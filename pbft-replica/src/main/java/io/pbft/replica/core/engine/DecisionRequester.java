@@ -13,19 +13,24 @@ import java.util.function.Supplier;
 /**
  * Decides when a lagging replica requests decisions, and from which peer. Not thread-safe.
  *
- * <p>Progress alone proves nothing, because a faulty peer can supply one decision, batch or vote per status interval
- * (rule: slow progress). The replica therefore queries its peers in round-robin order until it has caught up or f + 1 of
- * them are sending decisions. Each queried peer receives the next request as soon as its full response has arrived and
- * is executed, so a faulty peer can waste only its own turn.
+ * <p>The replica cannot stop requesting decisions just because it makes progress. A faulty peer could supply one
+ * decision, batch or vote per status interval, and so keep it behind forever (rule: slow progress). The replica
+ * therefore queries its peers in round-robin order until it has caught up, or until f + 1 of them are sending
+ * decisions, of which one is correct. Each queried peer receives the next request as soon as its full response has
+ * arrived and is executed, so a faulty peer can waste only its own turn.
  *
- * <p>A slow link resembles a dripping peer, but duplicates would make it slower still. The replica therefore uses at most
- * f + 1 peers at a time while it makes progress, and none while it works through the primary's queued PRE-PREPAREs.
+ * <p>If the replica's own link is slow, correct peers look just like that faulty one. Asking all of them would fill the
+ * link with copies of the same decisions. While the replica makes progress, it therefore uses at most f + 1 peers at a
+ * time. It uses none while the primary's PRE-PREPAREs keep arriving and executing, because they carry the same batches.
  */
 final class DecisionRequester {
     /** The round trips by which a replica may trail a distant peer, in addition to one status interval. */
     private static final int LAG_ROUND_TRIPS = 2;
 
-    /** A link is assumed to carry at least this much (80 KB/s), so it cannot explain slower PRE-PREPAREs. */
+    /**
+     * The assumed minimum speed of a link (80 KB/s). If PRE-PREPAREs arrive more slowly, the primary may be holding
+     * this replica back on purpose, so the replica requests decisions from its peers.
+     */
     private static final int LINK_BYTES_PER_MILLI_MIN = 80;
 
     private static final long NEVER = Long.MIN_VALUE / 2;
@@ -53,7 +58,10 @@ final class DecisionRequester {
     private final Supplier<Status> request;
     private final Source[] sources;
 
-    /** f + 1 status intervals. If f + 1 peers share a link that carries one batch per interval, each needs this long. */
+    /**
+     * How long a silent peer still counts as sending, which is f + 1 status intervals. If this replica's link carries
+     * one batch per interval and f + 1 peers share it, that much time passes between two decisions from the same peer.
+     */
     private final long patienceTicks;
 
     private int nextPeerToQuery;
@@ -149,8 +157,10 @@ final class DecisionRequester {
     }
 
     /**
-     * A response can have megabytes. Across distant sites, repeated responses would fill the connections, and delay the votes
-     * and the state behind them (rule: distant sites).
+     * Returns whether a new request may be sent now. A response can have megabytes, so between distant sites it may
+     * still be in transit after a status interval. Further responses would fill the connections, and delay the votes
+     * and the fetched state behind them. A distant replica therefore waits for the transit time between requests, and
+     * sends none during a state transfer (rule: distant sites).
      */
     private boolean mayRequestDecisions() {
         long transitTicks = state.connections.transitTicks();

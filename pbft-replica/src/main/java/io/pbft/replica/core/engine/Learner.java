@@ -37,17 +37,20 @@ import org.jspecify.annotations.Nullable;
  * on LINK                          move to the next era
  * </pre>
  *
- * <p>A member that starts from an old copy of its directory is a learner again, in an era that has ended. It must not
- * become ready there, because it would then vote without rejoining. A quorum includes a correct replica that signed the
- * boundary, which sends a LINK or a checkpoint that names the boundary (rule: stale era).
+ * <p>A member that starts from an old copy of its directory can be a learner again, in an era that has ended. It may
+ * have voted since, so it must rejoin like a replica that lost its disk. But a learner that has reported that it is
+ * ready enters the next era as a voter, without rejoining. The learner therefore reports only after a quorum has sent
+ * proofs. If the era has ended, that quorum includes a correct replica that signed the boundary. That replica sends a
+ * LINK or a checkpoint that names the boundary, and either keeps the learner from reporting (rule: stale era).
  */
 public final class Learner implements Core {
     /** After this long, a transfer switches to a newer checkpoint, because the peers may have discarded the old one. */
     private static final int RETARGET_MILLIS = 10_000;
 
     /**
-     * The learner opens a new session after this many "ready" requests. A request that was executed too early has no
-     * effect, and its retransmissions are never executed again.
+     * The learner opens a new session after this many "ready" requests. If the cluster executes the request too early,
+     * it has no effect. Repeating it in the same session does not help, because the client table treats every copy as a
+     * duplicate. In a new session, the request is executed again.
      */
     private static final int READY_REPORTS_PER_SESSION = 8;
 
@@ -100,7 +103,8 @@ public final class Learner implements Core {
             return;
         }
         boolean hasQuorum = provingMembers.size() >= config.quorum().quorum();
-        // A member sends its proof only if the learner reports an earlier checkpoint.
+        // A member sends its proof only if the learner reports an earlier checkpoint. Report 0 until a quorum has sent
+        // proofs, or the first proof would stop all other members from sending theirs.
         long stableSeq = hasQuorum ? latestStable.seq() : 0;
         out.add(new Effect.Broadcast(new Status(config.era().firstView(), false, stateSeq, stableSeq, true, 0)));
         fetchStateIfBehind(out);
@@ -141,7 +145,10 @@ public final class Learner implements Core {
 
     private void fetchStateIfBehind(Effects out) {
         CheckpointCertificate activeTarget = transferTarget;
-        // A faulty member may have proven an old checkpoint that only it can serve (rule: slow progress).
+        // A running transfer normally gets some time to finish before it switches to a newer checkpoint. But until
+        // f + 1 members have sent proofs, the target may be an old checkpoint from a faulty member, which the correct
+        // ones have discarded. That member alone would then set the pace of the transfer, so switch immediately
+        // (rule: slow progress).
         boolean mayKeepTarget = provingMembers.size() >= config.quorum().weak()
                 && (tick - transferStartTick) * config.parameters().tickMillis() < RETARGET_MILLIS;
         boolean shouldWait = activeTarget != null && (activeTarget.seq() == latestStable.seq() || mayKeepTarget);

@@ -276,11 +276,17 @@ public final class Replica implements Core {
         finishRejoinIfReady(out);
         proposer.markAssignedUpTo(Math.max(state.lowWaterMark(), state.lastExecuted()));
         deferredPrePrepares.releaseReady(proposed -> agreement.onPrePrepare(proposed, out));
-        // No further batch could be confirmed, and a repair must list each one. Execution continues for the sake of
-        // peers.
+        // The primary stops proposing if the replicas have computed different outcomes for a batch and none has a
+        // quorum. Each outcome builds on the previous one, so no later batch could be confirmed either, and its clients
+        // would get no reply. The cluster needs a repair, which must list every batch that replicas have voted for, so
+        // each new batch would also invalidate a repair that operators have already approved. Committed batches are
+        // still executed above, because replicas can compare their votes only if they reach the same sequence number.
         if (!inBurst && confirmer.divergence().isEmpty()) {
             if (confirmer.awaitsRecoveredOutcomes()) {
-                // A rejoining peer may need a checkpoint before it votes, and a repair need not list null requests.
+                // This replica restarted with unconfirmed outcomes, and does not know yet whether they have diverged.
+                // It proposes no client requests, for the reason above. Null requests do no harm, because a repair need
+                // not list them. They may also be necessary, because the confirmation can depend on a rejoining peer,
+                // which votes only after the log has reached a later checkpoint.
                 proposer.proposeNullRequests(out);
             } else {
                 proposer.propose(out);
@@ -323,7 +329,8 @@ public final class Replica implements Core {
         }
         if (state.isRepairing()
                 && (message.from().isClient() || type == MessageType.REQUEST || type == MessageType.SPREAD)) {
-            // Cached replies and events would reveal a state that a quorum may never certify.
+            // Serve no clients during a repair. Even a cached reply or an event would reveal the repaired state, which
+            // is discarded if no quorum signs it.
             state.countIgnored(IgnoreReason.REPAIR_PENDING);
             return;
         }
@@ -422,7 +429,9 @@ public final class Replica implements Core {
             replies.resendCachedReplies(request.statement(), out);
         } else if (message.from().isClient()
                 && state.registry.isLedgerBudgetExhausted(message.from().index(), state.nextBatchMillis())) {
-            // Execution would defer the request. A forwarded one is still ordered, because its backup waits for that.
+            // The client's organization has used up its ledger budget, so execution would skip this request. Refuse it
+            // now instead of ordering it. A request that a backup forwards is still accepted, because that backup runs
+            // a timer for it and would suspect a primary that never orders it.
             state.countIgnored(IgnoreReason.REQUEST_LEDGER_BUDGET_EXHAUSTED);
             Request deferred = request.statement();
             out.add(new Effect.Send(

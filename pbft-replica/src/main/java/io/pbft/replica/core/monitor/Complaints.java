@@ -14,8 +14,10 @@ import java.util.TreeMap;
  * <p>A single backup cannot distinguish a slow primary from its own slow connection. It therefore first sends a
  * non-binding complaint, and leaves the view only when every possible quorum contains a backup that complains.
  *
- * <p>All primaries may be slow. Once a replica has recently helped to replace f other primaries, it therefore tolerates four
- * times the delay for each further one. It never stops complaining, because a Byzantine primary may be next.
+ * <p>If the whole cluster is slow, every primary looks slow, and view changes only add to the delay. Once a replica has
+ * recently helped to replace f other primaries, it therefore complains only after four times the usual delay, and each
+ * further replacement multiplies that by four again. It never stops complaining altogether, because the next primary
+ * may be Byzantine.
  */
 public final class Complaints {
     /** How long the replacement of a slow primary is counted and reported, in maximum view-change timeouts. */
@@ -58,7 +60,11 @@ public final class Complaints {
         return excess <= 0 || slowPrimary.budgetsChargedInView() >= 1L << (2 * excess);
     }
 
-    /** Returns how many correct primaries were recently replaced as slow, at least, if the current one is faulty. */
+    /**
+     * Returns how many of the recently replaced slow primaries must have been correct, assuming that the current
+     * primary is faulty. At most f - 1 of the earlier primaries can then be faulty. A positive result shows that even a
+     * correct primary can look slow in this cluster.
+     */
     long excessSlowPrimaries() {
         long others = slowPrimaryConcerns().stream()
                 .filter(concern -> concern.replica() != state.primary())
@@ -75,7 +81,9 @@ public final class Complaints {
 
     /** Returns whether there are enough complaints for this replica to leave its view. */
     boolean areEnoughForViewChange() {
-        // Use the recorded complaint, so that this replica honors it for as long as its peers may count it.
+        // Check the complaint that this replica has sent, and not whether it still finds the primary slow. Its peers
+        // count that complaint until it expires, and may leave the view because of it. If this replica stayed, too few
+        // might leave to change the view.
         if (!isComplaining(state.self)) {
             return false;
         }

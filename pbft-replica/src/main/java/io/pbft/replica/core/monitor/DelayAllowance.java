@@ -42,15 +42,23 @@ final class DelayAllowance {
     private final Checkpoints checkpoints;
 
     /**
-     * The moving average of the time from preparing a batch until f + 1 backups have sent their COMMITs. That phase takes one
-     * message delay and one fsync. With f = 1, the backup whose PREPARE was used can finish it without the primary.
+     * The moving average of the time from preparing a batch until f + 1 backups have sent their COMMITs. That phase
+     * takes one message delay and one fsync, so it serves as the estimate for each step of the protocol.
+     *
+     * <p>The primary's COMMIT is not counted, or the primary could extend its own deadlines by sending it late. If f is
+     * 1, it cannot lengthen the phase in any other way either. A backup prepares only with the PREPARE of a second
+     * backup, and those two can finish the phase without the primary.
      */
     private long commitPhaseMicros;
 
     /** The ticks that each unexecuted batch has spent in that phase. */
     private final Map<Long, Integer> commitPhaseTicks = new TreeMap<>();
 
-    /** Whether a correct primary has proved too slow without time for the transit of small requests. */
+    /**
+     * Whether small requests extend deadlines by their transit time, which normally only large ones do. A backup cannot
+     * measure the primary's link, because the primary could fake any speed. It assumes slow links only in a view that
+     * starts after f other primaries were replaced as slow, because one of them or the current primary is correct.
+     */
     boolean assumesSlowLinks;
 
     private long averagedUpToSeq;
@@ -71,8 +79,9 @@ final class DelayAllowance {
                 commitPhaseTicks.merge(slot.seq, 1, Integer::sum);
             }
         }
-        // This method does not run during a view change, and the limit keeps a step of the clock from being a long
-        // pause.
+        // Detect a pause of this process from the wall time between two consecutive ticks. This method does not run
+        // during a view change, so a gap of several ticks is not a pause. The wall clock can also be set forward, so a
+        // pause counts for at most one request timeout.
         long gapMillis = lastTick == state.currentTick() - 1 ? state.wallMillis() - lastWallMillis : 0;
         pauseMicros = Math.min(timeoutMicros(), Math.max(0, 1_000 * gapMillis - 2 * tickMicros()));
         lastTick = state.currentTick();
@@ -83,7 +92,9 @@ final class DelayAllowance {
         long first = Math.max(averagedUpToSeq, state.lastExecuted() - state.parameters.window()) + 1;
         for (long seq = first; seq <= state.lastExecuted(); seq++) {
             int ticks = commitPhaseTicks.getOrDefault(seq, 0);
-            // A primary can time its PRE-PREPARE so that even the shortest phase includes one tick.
+            // The phase is measured by counting the ticks that fall into it. A faulty primary can send each PRE-PREPARE
+            // just before a tick, so that even a very short phase contains one. If that counted as a whole tick, the
+            // primary could inflate all of its deadlines, so a single tick counts as a quarter.
             long micros = ticks == 1 ? tickMicros() / 4 : ticks * tickMicros();
             commitPhaseMicros += (micros - commitPhaseMicros) / AVERAGED_BATCHES;
         }
@@ -109,7 +120,10 @@ final class DelayAllowance {
     boolean awaitsCheckpoint() {
         int interval = state.parameters.checkpointInterval();
         long next = state.config.checkpointFrom(state.lowWaterMark() + 1);
-        // The throttle counts checkpoints, so the short first interval after a repair counts as a whole one.
+        // Count the executed batches from one interval before the next regular checkpoint. That is normally the stable
+        // checkpoint, but a repair leaves the stable checkpoint between two regular ones. WriteThrottle counts
+        // unfinished checkpoints, so it treats that short interval as a whole one. Counting from the stable checkpoint
+        // would excuse the primary only some batches after its throttle had started.
         long unstable = state.lastExecuted() - next + interval;
         boolean isMissing = unstable >= Math.max(interval, (state.parameters.window() / interval - 2L) * interval)
                 || state.lastExecuted() >= DivergenceRecovery.orderingLimitSeq(state)
@@ -117,7 +131,12 @@ final class DelayAllowance {
         return isMissing && !mayPrimaryWithhold(next);
     }
 
-    /** A primary can block a checkpoint by keeping one backup behind and sending no matching CHECKPOINT. */
+    /**
+     * Returns whether the primary itself may be the reason why the checkpoint at {@code seq} is not stable. A faulty
+     * primary can keep one backup from reaching {@code seq}, and withhold its own CHECKPOINT or sign a wrong state. The
+     * remaining votes are then no quorum. If that wait were excused, the primary could create its own excuse for
+     * delaying requests.
+     */
     private boolean mayPrimaryWithhold(long seq) {
         return checkpoints.lacksMatchingVote(state.primary(), seq)
                 && state.lastExecuted() >= seq + state.parameters.checkpointInterval()
@@ -153,8 +172,12 @@ final class DelayAllowance {
     }
 
     /**
-     * Returns the wait that the limit on a client's requests in flight may cause, if a batch has {@code count} of them and
-     * {@code overtaking} of those came from other sources. A correct local client uses only half of the limit.
+     * Returns the extra time that a request may wait because its own client has a backlog on the primary. The primary
+     * limits the requests that each client has in flight, so a backlog needs several consecutive batches.
+     *
+     * @param count the client's requests in the proposed batch. A correct client that is not distant uses only half of
+     *     the limit, so a higher count indicates a backlog
+     * @param overtaking how many of them this backup had not forwarded before the waiting request
      */
     long backlogMicros(int count, int overtaking) {
         return (count > RequestQueue.CLIENT_IN_FLIGHT_MAX / 2 ? slackMicros() : 0)
@@ -168,7 +191,11 @@ final class DelayAllowance {
                 : 0;
     }
 
-    /** Returns twice the duration of a batch, because a batch may be only half full when the next request does not fit. */
+    /**
+     * Returns the time to allow for one full batch of requests, which is twice the duration of a batch. The primary
+     * closes a batch when the next request does not fit, so its batches may be only half full, and the same requests
+     * can need two of them.
+     */
     private long batchMicros() {
         return HOPS_PER_REQUEST * Math.max(commitPhaseMicros, roundTripMicros() / 2);
     }

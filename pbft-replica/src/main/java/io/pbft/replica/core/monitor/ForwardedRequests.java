@@ -16,8 +16,14 @@ import java.util.stream.Collectors;
  * Times the requests that this backup forwarded, and reports by how much they miss their deadlines (rule: slow primary). Not
  * thread-safe.
  *
- * <p>A correct primary serves the clients round-robin, and likewise the sources of each client. Only requests that such
- * a primary could have put first extend a deadline. A primary therefore gains little by keeping itself busy.
+ * <p>A request may have to wait for others, so its deadline is extended for the requests that a correct primary could
+ * have put first. Such a primary serves the clients round-robin, and each request of a client that it proposes is a
+ * <em>turn</em>. A <em>round</em> lasts until the waiting request's own client is served again, and every other client
+ * has only a few turns in it. Within one client, the primary also rotates among the <em>sources</em> of its requests,
+ * which are the client itself and the backups that forward them.
+ *
+ * <p>Requests beyond these turns extend no deadline. Otherwise, a faulty primary could justify any delay by ordering a
+ * stream of requests from a colluding client.
  */
 final class ForwardedRequests {
     /** A client has one turn per round, and three more of its requests may already be in transit. */
@@ -27,8 +33,9 @@ final class ForwardedRequests {
     private static final int TIMED_PER_CLIENT_MAX = 16;
 
     /**
-     * Lateness counts this many times, up to the whole wait. Otherwise, a primary could make all requests slightly late for a
-     * long time, because concurrent requests report their delay only once.
+     * A late request is charged this multiple of its lateness, but at most its whole wait. Requests that wait at the
+     * same time are charged only once. Without the weight, a primary that misses every deadline by a few ticks would
+     * use up its budget very slowly, and could delay all clients for a long time.
      */
     private static final int LATENESS_WEIGHT = 3;
 
@@ -37,7 +44,11 @@ final class ForwardedRequests {
     private final class Wait {
         final Request request;
 
-        /** Identifies the entry in the queue. A request that is executed without being settled can be queued again. */
+        /**
+         * Identifies the request's entry in the queue. A request that execution rejects leaves the queue, but its
+         * client can send it again. The new entry then has a different number, so it does not inherit the deadline of
+         * the old one.
+         */
         final long arrivalNumber;
 
         final long startTick;
@@ -51,7 +62,10 @@ final class ForwardedRequests {
         /** The number of the first PRE-PREPARE in the current round. A round ends when the request's own client is served. */
         long roundStart;
 
-        /** The first sequence number that the primary used out of turn. */
+        /**
+         * The first batch in this round that a correct primary would not have put before this request, because it
+         * contains no request whose turn it was.
+         */
         long outOfTurnSeq = NEVER;
 
         Wait(Request request) {
@@ -68,7 +82,10 @@ final class ForwardedRequests {
                     : (long) state.quorum.replicas() * state.queue.requestCount(request.client()) + TURNS_PER_ROUND - 1;
         }
 
-        /** Returns whether a whole pipeline of batches has been executed since the request's turn. */
+        /**
+         * Returns whether the primary has evidently skipped this request. One batch out of turn does not show that,
+         * because a whole pipeline of batches may have been proposed before the request arrived.
+         */
         boolean isSkipped() {
             return state.lastExecuted() - state.parameters.pipelineDepth() >= outOfTurnSeq;
         }
@@ -98,7 +115,10 @@ final class ForwardedRequests {
 
     /** Starts to time a request, unless it is timed already or a correct primary might reject it. */
     void add(Request request) {
-        // The primary may be about to defer this request, which this backup has already done (rule: ledger budget).
+        // Do not time a request if its client's ledger budget was exhausted recently (rule: ledger budget). This backup
+        // may have executed a batch that skipped the request, and then have received the request again. A primary that
+        // is slightly behind still has the first copy, so it ignores the forwarded one, and drops the request when it
+        // executes that batch. The deadline would then pass although the primary is correct.
         long recentMillis = state.nextBatchMillis() - state.parameters.clockSkewMillis();
         if (isNumberSettled(request)
                 || state.registry.isLedgerBudgetExhausted(request.client(), recentMillis)
@@ -111,7 +131,13 @@ final class ForwardedRequests {
         }
     }
 
-    /** The primary may have queued a shorter request with the same number instead, which it drops once that is settled. */
+    /**
+     * Returns whether the request's first operation is settled, which means that it was executed or never will be. The
+     * wait ends then, even if other operations remain. A faulty client can send the primary a shorter request with the
+     * same first number. The primary keeps only that version and drops it once it is settled, so waiting for the
+     * remaining operations would blame a correct primary. A request that execution has deferred was already ordered in
+     * this form, so all of its operations count.
+     */
     private boolean isNumberSettled(Request request) {
         if (state.queue.deferred.contains(request)) {
             return state.clientTable.isSettled(request);
@@ -152,7 +178,9 @@ final class ForwardedRequests {
     private void startRoundsOfClient(int client, List<Request> served) {
         int count = served.size();
         for (Wait wait : waitsByClient.getOrDefault(client, List.of())) {
-            // The requests that remain were not forwarded before this one, so they had the turns of other sources.
+            // The waits are in the order of forwarding, and each removes its own request from the list. The requests
+            // that remain have therefore overtaken the waiting request. A correct primary does that if they came from
+            // other sources, so they start a new round, but only ownTurnsLeft times.
             boolean isProposed = served.remove(wait.request);
             if (wait.ownTurnsLeft > 0 && (!isProposed || count > 1)) {
                 wait.roundStart = nextPrePrepare;
@@ -164,8 +192,9 @@ final class ForwardedRequests {
     }
 
     /**
-     * Records the turns in a PRE-PREPARE. Returns the extension that it justifies for a round that started at a key of the map or
-     * later. The earlier a round started, the more clients have used up their turns in it.
+     * Records the turns in a PRE-PREPARE, and returns the time by which it extends the deadlines. That time depends on
+     * when a waiting request's round started, because the earlier it started, the more clients have already used up
+     * their turns in it. The extension for a round is the map's floor entry for {@link Wait#roundStart}.
      */
     private TreeMap<Long, Long> extensionsByRoundStart(List<Request> requests) {
         TreeMap<Long, Long> extensions = new TreeMap<>();
@@ -205,7 +234,11 @@ final class ForwardedRequests {
         return reportedMicros - before;
     }
 
-    /** Gives each turn of a paced client its own deadline (rule: paced clients). */
+    /**
+     * Restarts the wait if the request's client is paced and has had a turn since the wait began (rule: paced clients).
+     * A correct primary pauses such a client after each expensive turn, so a request that needs several turns could
+     * never meet a single deadline. The delay so far is reported, and the next turn gets a new deadline.
+     */
     private Wait restartAfterTurn(Wait wait) {
         if (state.pacing.turnTick(wait.request.client()) < wait.startTick) {
             return wait;
@@ -216,7 +249,9 @@ final class ForwardedRequests {
 
     /** Returns whether the wait has ended. */
     private boolean advance(Wait wait, long excusedMicros) {
-        // Batches beyond the request's turn can keep this replica busy too, so they excuse nothing.
+        // Time in which this replica was busy normally extends the deadline, because the primary was probably busy too.
+        // That ends once the request was skipped. Otherwise, a faulty primary could keep ordering expensive batches in
+        // its place, and their execution would excuse the delay.
         if (!wait.isSkipped()) {
             wait.extensionMicros += excusedMicros;
         }

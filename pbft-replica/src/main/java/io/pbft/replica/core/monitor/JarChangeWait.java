@@ -8,9 +8,14 @@ import java.util.Map;
 import java.util.TreeMap;
 
 /**
- * Decides whether the checkpoint before a jar change excuses the primary (rule: bounded jar wait). An administrator can request
- * any number of these checkpoints, and a faulty primary can withhold its vote for each. The time in which the primary is behind
- * this replica is therefore limited. See spec/timing.md. Not thread-safe.
+ * Decides whether the wait for the checkpoint before a jar change counts against the primary (rule: bounded jar wait).
+ * Execution stops until that checkpoint is stable, which is not a correct primary's fault. But an administrator can
+ * cause any number of these waits, and a faulty primary can prolong each by withholding its CHECKPOINT. If every wait
+ * were excused, the two could stall the cluster indefinitely.
+ *
+ * <p>A wait is therefore excused while this replica is still writing its own checkpoint, or already has the primary's
+ * vote. Any other wait first uses a <em>grace</em>, which is proportional to this replica's own write time. It then
+ * uses the primary's <em>reserve</em>, a fixed allowance that refills very slowly. See spec/timing.md. Not thread-safe.
  */
 final class JarChangeWait {
     /** Covers a primary that needs up to three times as long as this replica to write a checkpoint. */
@@ -48,7 +53,8 @@ final class JarChangeWait {
             }
         }
         long seq = state.lastExecuted();
-        // A correct primary has executed a batch before it proposes a whole pipeline beyond it.
+        // A correct primary executes batch s before it proposes batch s + pipelineDepth, so it has finished the
+        // checkpoints below oldestSeq. Drop their grace, or a faulty primary could save it up for one long delay.
         long oldestSeq = Math.max(0, seq - state.parameters.pipelineDepth());
         graceTicksBySeq.headMap(oldestSeq).clear();
         if (!state.jarBarrier.isWaiting()) {
@@ -71,7 +77,11 @@ final class JarChangeWait {
         return isExcused;
     }
 
-    /** The backups can make a checkpoint stable without the primary, which still needs its own copy before it continues. */
+    /**
+     * Returns whether the primary may still be writing the last awaited checkpoint while requests are waiting. The
+     * backups can make that checkpoint stable without the primary, which ends their own wait. The primary cannot
+     * continue until its own copy is durable, so it may need more time.
+     */
     private boolean isPrimaryStillWaiting() {
         Status status = peers.lastStatus(state.primary());
         return state.queue.size() > 0 && status != null && status.lastExecuted() <= lastSeq;

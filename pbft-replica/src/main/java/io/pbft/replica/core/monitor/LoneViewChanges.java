@@ -17,9 +17,10 @@ import java.util.List;
  * cluster has one vote less until the next view. If no view change happens anyway, the primary resigns once the replica
  * has caught up. All backups follow a resigning primary immediately, so no timeout is involved. Not thread-safe.
  *
- * <p>A Byzantine replica can leave every view on purpose, in order to move the primary's role towards itself. The limit on
- * resignations therefore applies to the cluster and not to each primary. A resigning primary relays the VIEW-CHANGE that it
- * resigns for, and every replica that follows then starts a hold-down for its sender.
+ * <p>A Byzantine replica could leave every view on purpose, and make each primary in turn resign until it is the
+ * primary itself. A limit for each primary would not prevent that, because each resigns only once. A resigning primary
+ * therefore relays the VIEW-CHANGE that it resigns for. Every replica that follows starts a <em>hold-down</em> for the
+ * sender, which is a period in which it will not resign for that sender if it becomes the primary.
  */
 public final class LoneViewChanges {
     /** How often the hold-down doubles. It starts at the maximum view-change timeout. */

@@ -9,8 +9,10 @@ import java.util.Arrays;
  * Each primary passes the role to the next replica with an ordinary VIEW-CHANGE, so backups need no rule for the
  * preference. Not thread-safe.
  *
- * <p>The role cannot return to a replaced replica without passing every other one. The hold-down of any correct replica
- * therefore limits how often a faulty preferred replica leads, whatever that replica reports.
+ * <p>After it resigns, a replica does not resign again for a period, the <em>hold-down</em>, which doubles each time.
+ * Otherwise, a faulty preferred replica would get the role back right after each view change that replaced it. The role
+ * can return to it only by passing through every other replica, so the hold-down of one correct replica is enough,
+ * whatever the faulty one reports in its STATUS.
  */
 public final class PreferredPrimary {
     /** How often the hold-down doubles. It starts at the maximum view-change timeout. */
@@ -63,7 +65,8 @@ public final class PreferredPrimary {
             waitingSinceTick = now;
             return false;
         }
-        // After a recent slow primary, the backups would be slow to replace the next one.
+        // Do not resign if a slow primary was replaced recently. The backups then tolerate more delay before they
+        // complain again (see Complaints), so a slow successor would stay for longer than usual.
         if (now - waitingSinceTick < state.toTicks(state.parameters.fairnessTimeoutMillis())
                 || now < heldDownUntilTick
                 || !complaints.slowPrimaryConcerns().isEmpty()) {

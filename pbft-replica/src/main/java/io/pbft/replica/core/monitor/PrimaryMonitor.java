@@ -89,7 +89,10 @@ public final class PrimaryMonitor {
         clocks.setExcusedLagMillis(slowPrimary.grace.clockLagMillis());
     }
 
-    /** Runs in every status, so that a replica does not save a grace for a later view. */
+    /**
+     * Advances the {@link ExecutionGrace} by one tick. Unlike {@link #tick}, this also runs during a view change. The
+     * grace would otherwise stop elapsing, and would excuse the next primary for a batch that it finished long ago.
+     */
     public void tickGrace() {
         slowPrimary.tickGrace();
         clocks.setExcusedLagMillis(slowPrimary.grace.clockLagMillis());
@@ -101,8 +104,9 @@ public final class PrimaryMonitor {
         if (isMonitoringBackup() && complaints.areEnoughForViewChange()) {
             return Complaints.VIEW_CHANGE_REASON;
         }
-        // A request that another request has settled must not run the timer, or it would use up the next request's
-        // time.
+        // A queued request can become obsolete without being ordered, if a different request of its client has executed
+        // the same operation numbers. The primary will never propose it. Drop it, or the timer would keep running for
+        // it and leave the next real request less than a full timeout.
         state.queue.dropLeadingSettled(state.clientTable);
         if (slowPrimary.grace.suspendsTimers()) {
             idleSinceTick = Math.min(state.currentTick(), timerStartTick() + 1);
@@ -112,7 +116,10 @@ public final class PrimaryMonitor {
         }
         if (!hasPendingWork()) {
             idleSinceTick = state.currentTick();
-            // Resignations in an idle cluster must not lengthen the timeouts (rule: idle views).
+            // A view that ends without executing anything counts as failed, which doubles the timeouts. But an idle
+            // cluster executes nothing, and its primaries may still resign, for example for the preferred primary. The
+            // timeouts would keep growing, and a real failure would be detected late. A view that has been idle for a
+            // while therefore counts as successful (rule: idle views).
             if (++idleTicks == state.toTicks(state.parameters.fairnessTimeoutMillis() / 2)) {
                 state.progress.markViewSuccessful();
             }
@@ -137,7 +144,11 @@ public final class PrimaryMonitor {
                                 * state.progress.backoffTimeoutTicks(state.parameters.requestTimeoutMillis());
     }
 
-    /** The tick after each batch counts, so that a series of jar changes cannot stop the timer (rule: bounded jar wait). */
+    /**
+     * Returns whether the fairness timer skips this tick because a jar change is waiting for its checkpoint. The first
+     * tick after each batch always counts. Otherwise, a faulty primary could order jar changes continuously and ignore
+     * a client forever (rule: bounded jar wait).
+     */
     private boolean jarChangeSuspendsFairness() {
         return slowPrimary.jarWait.isExcused()
                 && state.currentTick() > state.progress.lastProgressTick() + 1
@@ -171,7 +182,12 @@ public final class PrimaryMonitor {
         return waitedTicks >= timeoutTicks() ? "no request was executed within the request timeout" : null;
     }
 
-    /** The silence usually began long before the request timer, which starts only when a client resends its request. */
+    /**
+     * Returns whether a distant primary has sent nothing for so long that it has probably failed. Between distant
+     * sites, the request timeout is extended, and its timer starts only once a client resends its request to the
+     * backups. The silence usually began long before that, so measuring it separately replaces a failed primary sooner
+     * (rule: distant sites).
+     */
     private boolean isDistantPrimarySilent() {
         long distanceTicks = state.connections.distanceTicks();
         long silentTicks = state.connections.silentTicks(state.primary());
@@ -184,8 +200,9 @@ public final class PrimaryMonitor {
 
     /** Returns the tick at which the request timer started. */
     private long timerStartTick() {
-        // A primary cannot receive requests before it arrives. A Byzantine primary can exploit this only once per start
-        // of this replica.
+        // The timer starts no earlier than the moment at which the primary first connected and had a quorum to lead,
+        // because it could not order anything before. A Byzantine primary can gain time by connecting late, but only
+        // once per start of this replica or era.
         long arrivedTick = state.arrivals.readyToLeadTick(state.primary());
         long sinceTick = Math.max(arrivedTick, Math.max(idleSinceTick, state.progress.lastProgressTick()));
         return hasExtendedTimeout() ? Math.max(sinceTick, peers.lastProgressTick()) : sinceTick;
@@ -235,8 +252,10 @@ public final class PrimaryMonitor {
     }
 
     /**
-     * Returns whether a correct primary must have proposed a timer batch, although its clock may be behind by the allowed skew
-     * (rule: due timers). A lagging replica does not know whether the timer still exists.
+     * Returns whether a service's timer is so far past its deadline that a correct primary must have proposed a batch
+     * for it (rule: due timers). The primary's clock may be behind by the allowed skew, so the replica waits that much
+     * longer, unless the primary is disconnected. A lagging replica returns false, because the timer may have fired or
+     * been cancelled in a batch that it has not executed yet.
      */
     private boolean isTimerOverdue() {
         if (!state.hasTimer() || state.isAtEraBoundary() || state.isTransferringState() || peers.isAheadOfSelf()) {

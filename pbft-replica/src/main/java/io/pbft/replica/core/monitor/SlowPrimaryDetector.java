@@ -40,7 +40,11 @@ public final class SlowPrimaryDetector {
     /** The keys of {@link #proposedSeqs} by sequence number, so that a PRE-PREPARE does not scan the whole window. */
     private final TreeMap<Long, List<Digest>> proposedBySeq = new TreeMap<>();
 
-    /** The accepted PRE-PREPAREs with an unsettled request. Their execution is progress, even if it rejects the request. */
+    /**
+     * The accepted PRE-PREPAREs that contain a request which has not been executed before. Executing such a batch
+     * restarts the request timer even if the request is rejected. A correct primary must order those requests too, so a
+     * client could otherwise get it replaced by sending only requests that will be rejected.
+     */
     private final TreeSet<Long> seqsWithTurn = new TreeSet<>();
 
     /** The used part of each replica's budget. It can reach twice the budget. */
@@ -80,7 +84,9 @@ public final class SlowPrimaryDetector {
         List<Digest> added = proposedBySeq.computeIfAbsent(seq, unused -> new ArrayList<>());
         List<Request> unsettled = new ArrayList<>();
         for (int i = 0; i < batch.requests().size(); i++) {
-            // A request under a key other than its client's is never executed, and the primary may have forged it.
+            // Skip a request that is not signed with its client's current key. It will not be executed, and the primary
+            // may have created it with its own key. If it counted, the primary could invent other clients' turns to
+            // extend its deadlines.
             if (state.registry.isSignedWithCurrentKey(seq, batch, i)) {
                 Request request = batch.requests().get(i).statement();
                 state.queue.onProposed(request);
@@ -116,7 +122,9 @@ public final class SlowPrimaryDetector {
         for (int replica = 0; replica < usedMicros.length; replica++) {
             refill(replica, allowance.tickMicros() / REFILL_DIVISOR);
         }
-        // This pause would have made a request late on the primary, which may collect garbage for twice as long.
+        // This process has just paused, for example to collect garbage, for long enough to make a request late. A
+        // correct primary runs the same workload and probably has similar pauses at other times, which this backup
+        // would charge as delays. Credit its budget with twice the pause, in case its pauses are longer.
         if (allowance.pauseMicros() >= allowance.slackMicros()) {
             refill(state.primary(), 2 * allowance.pauseMicros());
         }
@@ -151,7 +159,8 @@ public final class SlowPrimaryDetector {
         chargedInViewMicros += micros;
         usedMicros[primary] = Math.min(2 * budgetMicros(), usedMicros[primary] + micros);
         if (micros > 0 && hasExceededBudget(primary)) {
-            // Keep the finding for long enough to coincide with those of the other backups.
+            // Each backup exceeds the budget at a different moment, and a view change needs several of them to complain
+            // at the same time. Keep complaining for long enough that the complaints overlap.
             slowUntilTick = state.currentTick() + 2L * state.toTicks(state.parameters.fairnessTimeoutMillis());
         }
     }
