@@ -22,10 +22,9 @@ import org.objectweb.asm.tree.MethodNode;
 import org.objectweb.asm.tree.analysis.Analyzer;
 import org.objectweb.asm.tree.analysis.AnalyzerException;
 import org.objectweb.asm.tree.analysis.Frame;
-import org.objectweb.asm.tree.analysis.SourceInterpreter;
 import org.objectweb.asm.tree.analysis.SourceValue;
 
-/** Finds the instructions of one class that use a {@link Hazard} or change a static field. */
+/** Finds the instructions of one class that use a {@link Hazard}, change a static field, or get a note of {@link OwnCodeScan}. */
 final class ClassScan {
     /** The methods that change a collection, an atomic variable, a string builder or a random generator. */
     private static final Pattern MUTATORS =
@@ -33,27 +32,19 @@ final class ClassScan {
                     + "(add|put|remove|retain|replace|clear|compute|merge|push|pop|poll|offer|set|append|next"
                     + "|getAnd|compareAnd|increment|decrement|update|accumulate)");
 
-    /** Traces a value through local variables and copies on the stack to the instruction that produced it. */
-    private static final class Origins extends SourceInterpreter {
-        Origins() {
-            super(Opcodes.ASM9);
-        }
-
-        @Override
-        public SourceValue copyOperation(AbstractInsnNode instruction, SourceValue value) {
-            return value;
-        }
-    }
-
     private ClassScan() {}
 
     /** @param risks also receives the warnings that need a confirmation */
-    static List<String> warnings(ClassNode type, JarEnvironment environment, Set<String> risks)
+    static List<String> warnings(ClassNode type, ClassHierarchy classes, JarEnvironment environment, Set<String> risks)
             throws AnalyzerException {
         List<String> warnings = new ArrayList<>();
+        OwnCodeScan ownCode = new OwnCodeScan(type, classes, environment);
+        boolean isOwn = environment.isOwn(type.name);
         for (MethodNode method : type.methods) {
-            Frame<SourceValue>[] frames = new Analyzer<>(new Origins()).analyze(type.name, method);
+            Origins origins = new Origins();
+            Frame<SourceValue>[] frames = new Analyzer<>(origins).analyze(type.name, method);
             String line = "";
+            Optional<String> override = isOwn ? ownCode.ofOverride(method) : Optional.empty();
             for (int i = 0; i < frames.length; i++) {
                 AbstractInsnNode instruction = method.instructions.get(i);
                 if (instruction instanceof LineNumberNode number) {
@@ -66,10 +57,15 @@ final class ClassScan {
                             .ifPresent(hazard -> {
                                 String warning = location + shortName(member) + " " + hazard.explanation;
                                 warnings.add(warning);
-                                if (hazard.isRisk() && environment.isOwn(type.name)) {
+                                if (hazard.isRisk() && isOwn) {
                                     risks.add(warning);
                                 }
                             });
+                }
+                if (isOwn && frames[i] != null && instruction.getOpcode() >= 0) {
+                    Stream.concat(override.stream(), ownCode.ofInstruction(method, i, frames, origins).stream())
+                            .forEach(note -> warnings.add(location + note));
+                    override = Optional.empty();
                 }
                 if (!method.name.equals("<clinit>")) {
                     // Compilers and coverage tools put a dollar sign into the names of their caches.
@@ -126,7 +122,7 @@ final class ClassScan {
     }
 
     /** Removes the package and the descriptor. */
-    private static String shortName(String member) {
+    static String shortName(String member) {
         return member.replaceFirst("[(:].*", "").replaceFirst(".*/", "").replaceFirst("(.*)\\.<init>", "new $1");
     }
 }

@@ -85,6 +85,7 @@ public final class JarScan {
             JarEnvironment environment = new JarEnvironment(
                     pending.stream().filter(name -> !name.isEmpty()).findFirst().orElse(""),
                     pinned ? level : FeatureLevel.BASE);
+            ClassHierarchy classes = new ClassHierarchy(jar);
             Set<String> seen = new HashSet<>();
             while (!pending.isEmpty()) {
                 String name = pending.remove().replace('.', '/');
@@ -95,7 +96,7 @@ public final class JarScan {
                     if (code.length > 0) {
                         pending.addAll(possibleClassNames(code));
                         List<String> found = new ArrayList<>(pinned ? LoadingScan.ofClass(jar, code) : List.of());
-                        found.addAll(ClassScan.warnings(ClassFiles.parse(code), environment, risks));
+                        found.addAll(ClassScan.warnings(ClassFiles.parse(code), classes, environment, risks));
                         byClass.put(name, found);
                     }
                 } catch (AnalyzerException | RuntimeException e) {
@@ -153,7 +154,7 @@ public final class JarScan {
     }
 
     /** Returns no bytes if the jar has no such entry. */
-    private static byte[] read(ZipFile jar, String name) throws IOException {
+    static byte[] read(ZipFile jar, String name) throws IOException {
         ZipEntry entry = jar.getEntry(name);
         try (InputStream in = entry == null ? InputStream.nullInputStream() : jar.getInputStream(entry)) {
             return in.readAllBytes();

@@ -278,6 +278,7 @@ class FixedEnvironmentTest {
         assertThat(JarScan.warnings(file, 5).toString()).contains("String.format", "Math.pow", "Set.of has");
         assertThat(JarScan.warnings(file, 6))
                 .filteredOn(warning -> !warning.contains("batch budget") && !warning.contains("overrides migrate"))
+                .filteredOn(warning -> !warning.contains("a pattern that the scan cannot read"))
                 .satisfiesExactly(
                         first -> assertThat(first).contains("Calendar.getInstance reads the clock"),
                         second -> assertThat(second).contains("new Date creates a value"));
