@@ -13,6 +13,7 @@ import java.util.Set;
 /**
  * Internal. Replaces the result of {@code Set.of} in a jar with {@link JarBehavior#FIXED_ENVIRONMENT}. It has its own class,
  * because the original JSON format recognizes the sets to sort by their class.
+ * Jackson's class typing and Java serialization store the name of this class, so it must never change.
  */
 public final class InsertionOrderedSet<E> extends AbstractSet<E> implements Serializable {
     private static final long serialVersionUID = 1L;
