@@ -19,7 +19,7 @@ public final class Theatre extends TypedService {
     }
 
     public static void main(String[] args) {
-        PinnedJar jar = PinnedJar.of("theatre", 1, Theatre::new);
+        PinnedJar jar = PinnedJar.ofClass("theatre", 1, Theatre.class);
         try (TestCluster cluster = TestCluster.ofJars(jar).start()) {
             TypedClient theatre = new TypedClient(cluster.client(), "theatre");
             System.out.println(theatre.call(new Book(7, "alice")).guest());

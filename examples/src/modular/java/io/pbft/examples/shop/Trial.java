@@ -23,7 +23,7 @@ public final class Trial {
     private Trial() {}
 
     public static void main(String[] args) throws Exception {
-        SimulatedCluster.Summary summary = SimulatedCluster.ofJars(PinnedJar.of("shop", 1, Till::new))
+        SimulatedCluster.Summary summary = SimulatedCluster.ofJars(PinnedJar.ofClass("shop", 1, Till.class))
                 .operationsPerSeed(12)
                 .check(1, 2);
         System.out.println("seeds " + summary.seeds());

@@ -14,6 +14,7 @@ import io.pbft.examples.bank.BankApi.Transfer;
 import io.pbft.protocol.service.Rejection;
 import io.pbft.protocol.service.TypedOperation;
 import io.pbft.replica.service.PinnedJar;
+import io.pbft.replica.service.TypedService;
 import io.pbft.testing.InMemoryState;
 import io.pbft.testing.TestCluster;
 import java.time.Duration;
@@ -26,7 +27,10 @@ import org.junit.jupiter.api.Timeout;
 
 /** The tutorial copies this class into a project of {@code pbft service new}, so it uses only JUnit and pbft. */
 class BankServiceTest {
-    private final BankService bank = new BankService();
+    // Loads the service as a replica does, with its work limits and its fixed locale, time zone and order of
+    // collections.
+    private final PinnedJar jar = PinnedJar.ofClass("bank", 1, BankService.class);
+    private final TypedService bank = (TypedService) jar.newProvider();
     private final InMemoryState state = new InMemoryState();
 
     @BeforeEach
@@ -77,7 +81,6 @@ class BankServiceTest {
     @Test
     @Timeout(180)
     void clientSurvivesTheFailureOfThePrimary() {
-        PinnedJar jar = PinnedJar.of("bank", 1, BankService::new);
         try (TestCluster cluster = TestCluster.ofJars(jar).start()) {
             TypedClient client = new TypedClient(cluster.client(), "bank");
             client.call(new Open("alice", 600));

@@ -9,13 +9,15 @@ import io.pbft.examples.registry.RegistryApi.Register;
 import io.pbft.examples.registry.RegistryApi.Transfer;
 import io.pbft.protocol.Rights;
 import io.pbft.replica.service.PinnedJar;
+import io.pbft.replica.service.TypedService;
 import io.pbft.simulator.junit.SimulatedCluster;
 import io.pbft.testing.InMemoryState;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 
 class RegistryTest {
-    private final Registry registry = new Registry();
+    private final PinnedJar jar = PinnedJar.ofClass("registry", 1, Registry.class);
+    private final TypedService registry = (TypedService) jar.newProvider();
     private final InMemoryState state = new InMemoryState();
     private int acme;
 
@@ -60,7 +62,7 @@ class RegistryTest {
 
     @Test
     void registryIsDeterministicUnderFaults() {
-        SimulatedCluster.ofJars(PinnedJar.of("registry", 1, Registry::new))
+        SimulatedCluster.ofJars(jar)
                 .organizations("acme", "birch", "cedar", "delta")
                 .check(1, 2);
     }
