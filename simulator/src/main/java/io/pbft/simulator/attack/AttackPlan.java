@@ -112,6 +112,7 @@ public final class AttackPlan {
             "replica=1,preferred=1,new-view=1900,status=2",
             "interval=20,clients=1,burst-interval=250,operations=5,bytes=200000,disk=8000",
             "interval=10,disk=3000",
+            "interval=500,clients=1,burst-interval=150,operations=5,bytes=200000,route=1",
             "clients=1,burst-interval=1200,cost=300",
             "clients=1,burst-interval=400,route=1,cost=100,counted=1",
             "delayed=2,mute=1",
