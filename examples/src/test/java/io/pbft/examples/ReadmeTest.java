@@ -114,6 +114,21 @@ class ReadmeTest {
         assertThat(count).isPositive();
     }
 
+    /** A service from {@code new} or {@code PinnedJar.of} sees the machine's defaults, so its tests can mislead. */
+    @Test
+    void listingsLoadServicesAsAReplicaDoes() throws IOException {
+        try (Stream<Path> files = Files.walk(Path.of("../docs"))) {
+            List<Path> pages = Stream.concat(files, Stream.of(Path.of("README.md"), Path.of("../README.md")))
+                    .filter(file -> file.toString().endsWith(".md"))
+                    .toList();
+            assertThat(pages)
+                    .isNotEmpty()
+                    .allSatisfy(page -> assertThat(read(page))
+                            .doesNotContainPattern(
+                                    "PinnedJar\\.of\\(|\\.call\\(new \\w+\\(\\),|= new \\w+Service\\(\\);"));
+        }
+    }
+
     private static String read(Path file) {
         try {
             return withoutIndentation(Files.readString(file));
