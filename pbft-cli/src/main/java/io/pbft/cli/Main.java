@@ -67,6 +67,11 @@ public final class Main {
     }
 
     public static int run(PrintWriter out, PrintWriter err, String... args) {
+        if (args.length == 1 && args[0].equals("help")) {
+            out.print(HelpGroups.overview(commandLine()));
+            out.flush();
+            return checkOutput(out, err, Exit.OK);
+        }
         if (args.length > 0 && (args[0].equals("help") || args[0].equals("version"))) {
             return run(
                     out,
@@ -75,6 +80,11 @@ public final class Main {
                             .toArray(String[]::new));
         }
         int exit = commandLine(args).setOut(out).setErr(err).execute(RawArguments.escapeDataDashes(args));
+        return checkOutput(out, err, exit);
+    }
+
+    /** Returns the command's exit code, unless the command completed but its output could not be written. */
+    private static int checkOutput(PrintWriter out, PrintWriter err, int exit) {
         Optional<IOException> failure =
                 StandardOutput.firstWriteError(out).filter(e -> !StandardOutput.isClosedPipe(e));
         if (failure.isEmpty() || exit > Exit.NEGATIVE_RESULT) {

@@ -15,11 +15,12 @@ import io.pbft.cli.support.ServerOutput;
 import io.pbft.cli.support.ShutdownSignal;
 import io.pbft.cli.support.Version;
 import io.pbft.replica.environment.JarEnvironment;
+import io.pbft.support.Exit;
 import java.io.PrintWriter;
+import java.util.concurrent.Callable;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Model.CommandSpec;
 import picocli.CommandLine.Option;
-import picocli.CommandLine.ParameterException;
 import picocli.CommandLine.ParseResult;
 import picocli.CommandLine.ScopeType;
 import picocli.CommandLine.Spec;
@@ -37,7 +38,7 @@ import picocli.CommandLine.Spec;
         commandListHeading = "%nCommands:%n",
         sortOptions = false,
         footerHeading = "%n")
-public final class PbftCommand implements Runnable, CommandRunner {
+public final class PbftCommand implements Callable<Integer>, CommandRunner {
     private final CommandRunner runner;
 
     @Spec
@@ -54,8 +55,12 @@ public final class PbftCommand implements Runnable, CommandRunner {
     }
 
     @Override
-    public void run() {
-        throw new ParameterException(spec.commandLine(), "missing command");
+    public Integer call() {
+        PrintWriter err = spec.commandLine().getErr();
+        err.println("pbft: missing command");
+        err.print(HelpGroups.overview(spec.commandLine()));
+        err.flush();
+        return Exit.USAGE;
     }
 
     @Override

@@ -50,6 +50,33 @@ class MainTest {
     }
 
     @Test
+    void helpWithoutACommandPrintsAnOverviewThatNamesEveryGroup() {
+        assertThat(Main.run(new PrintWriter(out), new PrintWriter(err), "help")).isZero();
+
+        List<String> groups = Main.commandLine()
+                .getUsageMessage(CommandLine.Help.Ansi.OFF)
+                .lines()
+                .filter(line -> line.matches("\\S.*:"))
+                .map(line -> line.replace(":", ""))
+                .toList();
+        assertThat(out.toString().lines()).hasSizeLessThanOrEqualTo(30).allMatch(line -> line.length() <= 80);
+        assertThat(out.toString())
+                .startsWith("Usage: pbft")
+                .contains(groups)
+                .contains("\n  up ", "\n  put ", "\n  sim ", "gateway", "Quick start:", "pbft --help");
+        assertThat(err.toString()).isEmpty();
+    }
+
+    @Test
+    void missingCommandPrintsTheOverviewAsAUsageError() {
+        assertThat(run()).isEqualTo(2);
+
+        assertThat(err.toString()).startsWith("pbft: missing command").contains("Quick start:");
+        assertThat(err.toString().lines()).hasSizeLessThanOrEqualTo(30);
+        assertThat(out.toString()).isEmpty();
+    }
+
+    @Test
     void onlyTheNamedCommandIsBuilt() {
         assertThat(Main.commandLine("put", "get", "x").getSubcommands()).containsOnlyKeys("put");
         for (String name : Main.commandLine().getSubcommands().keySet()) {

@@ -46,7 +46,7 @@ class SimSpellingTest {
     }
 
     @ParameterizedTest
-    @CsvSource({"help, --help", "help sim, sim --help", "help sim campaign, sim campaign --help"})
+    @CsvSource({"help sim, sim --help", "help sim campaign, sim campaign --help"})
     void helpIsAlsoACommand(String command, String option) {
         assertThat(run(command).out()).contains("Usage").isEqualTo(run(option).out());
     }
