@@ -13,7 +13,7 @@ import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
 /**
- * The tutorial's cluster, with a charter, a ledger and the registry's jar. Acme owns client 0 and the gateway's client 1.
+ * The tutorial's cluster, with a charter, a ledger and a pinned jar. Acme owns client 0 and the gateway's client 1.
  * The processes end with this JVM. In a command, {@code @} stands for the directory.
  */
 record RegistryCluster(Path launcher, Path directory, int gatewayPort) {
@@ -29,33 +29,50 @@ record RegistryCluster(Path launcher, Path directory, int gatewayPort) {
                 != 0) {
             throw new IOException(build + " failed, see above");
         }
+        found("@registry.jar", activation, launcher);
+        addClient("client-0", "assets#");
+        addClient("client-1", "assets#");
+        serve(launcher, "gateway", "gateway --dir @client-1 --listen 127.0.0.1:" + gatewayPort, "listens on");
+    }
+
+    /** Starts a bank without a gateway. Replicas 1 and 3 use the given launcher, so every quorum includes both builds. */
+    void start(Bank bank, Path oddLauncher) throws IOException, InterruptedException {
+        found("@" + bank.writeJar(directory).getFileName(), "", oddLauncher);
+        addClient("client-0", "accounts#");
+    }
+
+    /** Returns the output of {@code pbft status}. */
+    String status() throws IOException {
+        return run("status --dir @client-0");
+    }
+
+    private void found(String jar, String activation, Path oddLauncher) throws IOException, InterruptedException {
         for (String org : FOUNDERS) {
             int port = Ports.reserveConsecutive(1).get(0);
             save(org + ".org", "org create --dir @" + org + " --name " + org + " --replica 127.0.0.1:" + port);
         }
-        String pinned = activation.isEmpty() ? " --service @registry.jar" : "";
+        String pinned = activation.isEmpty() ? " --service " + jar : "";
         save("genesis", "genesis build --threshold 3 --parameter ledger=1" + pinned + files(".org"));
         String genesis = approve("genesis", "genesis");
         for (String org : FOUNDERS) {
             run("genesis install --dir @" + org + genesis);
-            serve(
-                    org,
-                    "replica --dir @" + org + " --id " + FOUNDERS.indexOf(org) + " --service @registry.jar",
-                    " serves");
+            int id = FOUNDERS.indexOf(org);
+            String replica = "replica --dir @" + org + " --id " + id + " --service " + jar;
+            serve(id % 2 == 0 ? launcher : oddLauncher, org, replica, " serves");
         }
         if (!activation.isEmpty()) {
-            run("service activate --dir @acme @registry.jar --propose @activate " + activation);
+            run("service activate --dir @acme " + jar + " --propose @activate " + activation);
             run("proposal submit --dir @acme" + approve("proposal", "activate"));
         }
-        for (String client : List.of("client-0", "client-1")) {
-            run("genesis install --dir @" + client + genesis);
-            save("key", "key generate --dir @" + client);
-            run("client add --dir @acme --public-key @key --prefix assets# --prefix _ --quota 1GiB --propose @add-"
-                    + client);
-            run("proposal submit --dir @acme" + approve("proposal", "add-" + client));
-            run("key install --dir @" + client + " " + client);
-        }
-        serve("gateway", "gateway --dir @client-1 --listen 127.0.0.1:" + gatewayPort, "listens on");
+    }
+
+    private void addClient(String client, String prefix) throws IOException {
+        run("genesis install --dir @" + client + " @genesis" + files(".genesis"));
+        save("key", "key generate --dir @" + client);
+        run("client add --dir @acme --public-key @key --prefix " + prefix + " --prefix _ --quota 1GiB --propose @add-"
+                + client);
+        run("proposal submit --dir @acme" + approve("proposal", "add-" + client));
+        run("key install --dir @" + client + " " + client);
     }
 
     /** Returns the arguments that name the file and its approvals. */
@@ -76,7 +93,7 @@ record RegistryCluster(Path launcher, Path directory, int gatewayPort) {
 
     private String run(String command) throws IOException {
         Path log = directory.resolve("command.log");
-        Process process = new ProcessBuilder(commandLine(command))
+        Process process = new ProcessBuilder(commandLine(launcher, command))
                 .redirectError(log.toFile())
                 .start();
         String out = new String(process.getInputStream().readAllBytes(), StandardCharsets.UTF_8);
@@ -86,17 +103,18 @@ record RegistryCluster(Path launcher, Path directory, int gatewayPort) {
         return out;
     }
 
-    private void serve(String name, String command, String ready) throws IOException, InterruptedException {
+    private void serve(Path program, String name, String command, String ready)
+            throws IOException, InterruptedException {
         Path log = directory.resolve(name + ".log");
-        Subprocess server = Subprocess.startLogged(commandLine(command), log);
+        Subprocess server = Subprocess.startLogged(commandLine(program, command), log);
         Poll.everyMillis(200, Duration.ofMinutes(2)).until(name + " has started", () -> {
             server.checkAlive();
             return Files.readString(log).contains(ready);
         });
     }
 
-    private List<String> commandLine(String command) {
+    private List<String> commandLine(Path program, String command) {
         Stream<String> words = Stream.of(command.split(" ")).map(word -> word.replace("@", directory + "/"));
-        return Stream.concat(Stream.of(launcher.toString()), words).toList();
+        return Stream.concat(Stream.of(program.toString()), words).toList();
     }
 }

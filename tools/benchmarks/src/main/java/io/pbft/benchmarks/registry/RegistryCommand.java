@@ -28,7 +28,8 @@ import picocli.CommandLine.Option;
         name = "registry",
         mixinStandardHelpOptions = true,
         showDefaultValues = true,
-        description = "Compare the registry with puts, and the gateway with Java. Exits with 1 if either is too slow.")
+        description = "Compare the registry with puts, and the gateway with Java, or measure a bank."
+                + " Exits with 1 if a ratio is too low or a write fails.")
 public final class RegistryCommand implements Callable<Integer> {
     /** The floors detect regressions and are not targets. The README lists the runs from which they are derived. */
     private static final double RATIO_MIN = 0.6;
@@ -39,6 +40,8 @@ public final class RegistryCommand implements Callable<Integer> {
     private static final double GATEWAY_RATIO_MIN = 0.4;
 
     private static final double BASELINE_RATIO_MIN = 0.9;
+
+    private static final String AGAINST_BASELINE = "this checkout against the baseline";
 
     @Option(
             names = "--baseline",
@@ -52,10 +55,29 @@ public final class RegistryCommand implements Callable<Integer> {
     @Option(names = "--gateway-only", description = "Compare only the gateway's transfers with those from Java.")
     private boolean gatewayOnly;
 
+    @Option(
+            names = "--bank",
+            paramLabel = "plain|rich",
+            description = "Measure random transfers among the 200,000 accounts of this bank instead of the registry.")
+    private @Nullable Bank bank;
+
+    @Option(names = "--single-thread", description = "Execute the bank on one thread, without a cluster.")
+    private boolean singleThread;
+
+    @Option(names = "--mixed", description = "Run the bank on one cluster, in which two replicas are the baseline's.")
+    private boolean mixed;
+
+    @Option(
+            names = "--in-flight",
+            split = ",",
+            paramLabel = "N",
+            description = "The bank's loads, each of which has its own warm-up.")
+    private List<Integer> loads = List.of(1_000, 100, 1);
+
     @Option(names = "--dir", required = true, paramLabel = "DIR", description = "An empty or missing directory.")
     private Path directory;
 
-    @Option(names = "--warm-up-rounds", paramLabel = "N", description = "Rounds before Java, and before the gateway.")
+    @Option(names = "--warm-up-rounds", paramLabel = "N", description = "Unmeasured rounds before a workload.")
     private int warmUpRounds = 20;
 
     @Option(names = "--rounds", paramLabel = "N", description = "Measured rounds of each workload.")
@@ -103,13 +125,25 @@ public final class RegistryCommand implements Callable<Integer> {
             return new Verdict(
                     false, "--rounds and --turn-millis must be at least 1, and --warm-up-rounds at least 0.");
         }
+        if (bank == null ? singleThread || mixed : unconfirmed || gatewayOnly) {
+            return new Verdict(
+                    false, "--single-thread and --mixed need --bank, and --unconfirmed and --gateway-only exclude it.");
+        }
+        if (mixed && (baseline == null || singleThread)) {
+            return new Verdict(false, "--mixed needs --baseline, and excludes --single-thread.");
+        }
+        if (bank != null && singleThread) {
+            return new SingleThread(directory, warmUpRounds, rounds).measure(bank, baseline);
+        }
         NativeProvider.register();
-        RegistryCluster cluster = new RegistryCluster(
-                Path.of(Subprocess.launcherPath()),
-                directory,
-                Ports.reserveConsecutive(1).get(0));
+        Path launcher = Path.of(Subprocess.launcherPath());
+        if (bank != null) {
+            Path other = baseline == null ? launcher : baseline.toAbsolutePath().resolve("pbft");
+            return baseline == null || mixed ? measureBank(bank, other, launcher) : compareBanks(bank, launcher, other);
+        }
+        RegistryCluster cluster = newCluster(launcher, directory);
         cluster.start("");
-        try (PbftClient client = PbftClient.connect(ClientConfig.fromDirectory(directory.resolve("client-0"), 0))) {
+        try (PbftClient client = connect(cluster)) {
             Writes java = Writes.fromJava(client);
             if (baseline != null) {
                 return compareClusters(java, baseline.toAbsolutePath().resolve("pbft"), "", BASELINE_RATIO_MIN);
@@ -132,15 +166,67 @@ public final class RegistryCommand implements Callable<Integer> {
         }
     }
 
+    private static RegistryCluster newCluster(Path launcher, Path home) throws IOException {
+        return new RegistryCluster(
+                launcher,
+                Files.createDirectories(home),
+                Ports.reserveConsecutive(1).get(0));
+    }
+
+    private static PbftClient connect(RegistryCluster cluster) {
+        return PbftClient.connect(ClientConfig.fromDirectory(cluster.directory().resolve("client-0"), 0));
+    }
+
+    private Verdict measureBank(Bank service, Path launcher, Path oddLauncher)
+            throws IOException, InterruptedException {
+        RegistryCluster cluster = newCluster(launcher, directory);
+        cluster.start(service, oddLauncher);
+        List<Verdict> verdicts = new ArrayList<>();
+        try (PbftClient client = connect(cluster)) {
+            IntFunction<CompletableFuture<?>> transfer = Writes.ofBank(client);
+            for (int inFlight : loads) {
+                List<IntervalResult> measured = new ArrayList<>();
+                for (int i = -warmUpRounds; i < rounds; i++) {
+                    IntervalResult turn = takeTurn(transfer, inFlight);
+                    System.out.println(
+                            (i < 0 ? "warm-up: " : "measured: ") + inFlight + " in flight: " + Round.describe(turn));
+                    if (i >= 0) {
+                        measured.add(turn);
+                    }
+                }
+                measured.sort(Comparator.comparingDouble(IntervalResult::operationsPerSecond));
+                verdicts.add(new Verdict(true, inFlight + " in flight: " + Round.describe(measured.get(rounds / 2))));
+            }
+        }
+        System.out.print(cluster.status());
+        return Verdict.all("the median rates", verdicts);
+    }
+
+    private Verdict compareBanks(Bank service, Path launcher, Path otherLauncher)
+            throws IOException, InterruptedException {
+        RegistryCluster tested = newCluster(launcher, directory);
+        RegistryCluster other = newCluster(otherLauncher, directory.resolve("baseline"));
+        tested.start(service, launcher);
+        other.start(service, otherLauncher);
+        List<Verdict> verdicts = new ArrayList<>();
+        try (PbftClient client = connect(tested);
+                PbftClient otherClient = connect(other)) {
+            Pair pair = new Pair(AGAINST_BASELINE, Writes.ofBank(client), Writes.ofBank(otherClient));
+            for (int inFlight : loads) {
+                runRounds("warm-up", pair, inFlight, warmUpRounds);
+                verdicts.add(measure(pair, inFlight, inFlight < Writes.ASSETS ? 0 : BASELINE_RATIO_MIN));
+            }
+        }
+        return Verdict.all("the ratios of the rates", verdicts);
+    }
+
     private Verdict compareClusters(Writes tested, Path launcher, String activation, double ratioMin)
             throws IOException, InterruptedException {
-        Path other = Files.createDirectory(directory.resolve("baseline"));
-        new RegistryCluster(launcher, other, Ports.reserveConsecutive(1).get(0)).start(activation);
-        try (PbftClient client = PbftClient.connect(ClientConfig.fromDirectory(other.resolve("client-0"), 0))) {
+        RegistryCluster other = newCluster(launcher, directory.resolve("baseline"));
+        other.start(activation);
+        try (PbftClient client = connect(other)) {
             Pair pair = new Pair(
-                    "this checkout against the baseline",
-                    tested.transfer(),
-                    Writes.fromJava(client).transfer());
+                    AGAINST_BASELINE, tested.transfer(), Writes.fromJava(client).transfer());
             runRounds("warm-up", pair, Writes.ASSETS, warmUpRounds);
             runRounds("warm-up", pair, 1, warmUpRounds / 4);
             return Verdict.all(

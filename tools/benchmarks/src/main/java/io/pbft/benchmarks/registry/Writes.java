@@ -8,6 +8,7 @@ import io.pbft.protocol.service.Command;
 import io.pbft.protocol.service.TypedOperations;
 import java.io.IOException;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ThreadLocalRandom;
 import java.util.function.IntFunction;
 import java.util.stream.IntStream;
 
@@ -31,6 +32,13 @@ record Writes(String route, IntFunction<CompletableFuture<?>> transfer, IntFunct
                 .forEach(CompletableFuture::join);
         return new Writes(
                 "Java", id -> registry.submit(new Transfer("a" + id, "acme")), id -> client.submit(encodePut(id)));
+    }
+
+    /** Opens the accounts of a bank, and returns its random transfers. */
+    static IntFunction<CompletableFuture<?>> ofBank(PbftClient client) {
+        TypedClient bank = new TypedClient(client, Bank.SERVICE);
+        Bank.openings().forEach(bank::call);
+        return caller -> bank.submit(Bank.randomTransfer(ThreadLocalRandom.current()));
     }
 
     static Writes throughGateway(int port) throws IOException {

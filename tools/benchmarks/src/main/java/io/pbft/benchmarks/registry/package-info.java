@@ -1,2 +1,2 @@
-/** Compares the registry example with the key-value service in one cluster. */
+/** Measures services of the kind that users write: the registry example and two banks. */
 package io.pbft.benchmarks.registry;
