@@ -64,7 +64,7 @@ final class EvolvingJsonFormat<T> implements Format<T> {
     public T decode(Bytes bytes) {
         JsonNode tree;
         try {
-            tree = JsonTree.parse(bytes, false);
+            tree = JsonTree.parse(bytes, false).moveToJackson();
         } catch (IOException e) {
             throw new IllegalArgumentException(
                     "Cannot decode " + typeName + ". The input must be " + JsonTree.SYNTAX, e);

@@ -5,8 +5,8 @@ import static io.pbft.protocol.service.NestedTypes.simpleName;
 
 import com.fasterxml.jackson.core.io.JsonStringEncoder;
 import com.fasterxml.jackson.databind.JavaType;
-import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.type.TypeFactory;
+import io.pbft.protocol.service.ParsedJson.Kind;
 import io.pbft.protocol.service.rules.FormatMeter;
 import java.lang.reflect.RecordComponent;
 import java.math.BigDecimal;
@@ -20,7 +20,6 @@ import java.util.Optional;
 import java.util.Set;
 import java.util.TreeMap;
 import java.util.TreeSet;
-import java.util.function.Predicate;
 import java.util.function.Supplier;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
@@ -34,7 +33,7 @@ final class ExactCodecs {
 
     interface Reader {
         @Nullable
-        Object read(JsonNode node);
+        Object read(ParsedJson node);
     }
 
     interface Writer {
@@ -52,6 +51,7 @@ final class ExactCodecs {
 
     private record Field(
             int index,
+            String name,
             String label,
             String location,
             boolean optional,
@@ -111,13 +111,23 @@ final class ExactCodecs {
         boolean quoted = "string".equals(kind);
         // The parser has already checked the surrogates.
         boolean isString = ExactScalar.of(String.class).equals(Optional.of(scalar));
-        Predicate<JsonNode> isKind =
-                quoted ? JsonNode::isTextual : "boolean".equals(kind) ? JsonNode::isBoolean : JsonNode::isNumber;
+        boolean isInteger = ExactScalar.of(Integer.class).equals(Optional.of(scalar));
+        boolean isLong = ExactScalar.of(Long.class).equals(Optional.of(scalar));
+        Kind expected = quoted ? Kind.STRING : "boolean".equals(kind) ? Kind.BOOLEAN : Kind.OTHER_NUMBER;
         Reader reader = node -> {
-            require(isKind.test(node), location, scalar.description());
-            return isString ? node.asText() : parse(scalar, node.asText(), location);
+            boolean isShortWhole = node.kind == Kind.SHORT_WHOLE;
+            // The grammar accepts every such number, and these two types cost no steps.
+            long whole = isShortWhole ? node.longValue() : 0;
+            if (isShortWhole && isLong) {
+                return Long.valueOf(whole);
+            } else if (isShortWhole && isInteger && whole == (int) whole) {
+                return Integer.valueOf((int) whole);
+            }
+            require((isShortWhole ? Kind.OTHER_NUMBER : node.kind) == expected, location, scalar.description());
+            return isString ? node.text() : parse(scalar, node.text(), location);
         };
-        Writer writer = (value, out, depth) -> append(print(scalar, value, location), quoted, out);
+        Writer writer = (value, out, depth) -> append(
+                isLong && value instanceof Long ? value.toString() : print(scalar, value, location), quoted, out);
         return new Codec(reader, writer, scalar.schema());
     }
 
@@ -140,7 +150,7 @@ final class ExactCodecs {
         Codec content = codec(type, location);
         return new Codec(
                 node -> Optional.ofNullable(
-                        node.isNull() ? null : content.reader().read(node)),
+                        node.kind == Kind.NULL ? null : content.reader().read(node)),
                 (value, out, depth) -> {
                     Optional<?> optional = as(Optional.class, value, location, "present");
                     optional.ifPresentOrElse(
@@ -163,8 +173,8 @@ final class ExactCodecs {
         Supplier<Collection<@Nullable Object>> empty = set ? TreeSet::new : ArrayList::new;
         Reader reader = node -> {
             Collection<@Nullable Object> all = empty.get();
-            require(node.isArray(), location, "an array");
-            for (JsonNode next : node) {
+            require(node.kind == Kind.ARRAY, location, "an array");
+            for (ParsedJson next = node.first; next != null; next = next.next) {
                 require(all.add(element.reader().read(next)), inside, "unique");
             }
             HashCollisions.chargeAll(all);
@@ -189,10 +199,11 @@ final class ExactCodecs {
         Codec element = codec(type.getContentType(), "An element of " + location);
         Reader reader = node -> {
             Map<Object, @Nullable Object> all = new TreeMap<>();
-            for (Map.Entry<String, JsonNode> next : object(node, location).properties()) {
-                all.put(parse(key, next.getKey(), inside), element.reader().read(next.getValue()));
+            int count = 0;
+            for (ParsedJson next = object(node, location).first; next != null; next = next.next, count++) {
+                all.put(parse(key, next.name().text(), inside), element.reader().read(next));
             }
-            require(all.size() == node.size(), inside, "unique");
+            require(all.size() == count, inside, "unique");
             HashCollisions.chargeAll(all.keySet());
             return all;
         };
@@ -226,7 +237,7 @@ final class ExactCodecs {
             references.put(tag, codec.schema().get("$ref"));
         }
         Reader reader = node -> {
-            String tag = object(node, location).path(TYPE_FIELD).textValue();
+            String tag = stringOf(object(node, location).member(TYPE_FIELD));
             Codec member = tag == null ? null : byName.get(tag);
             if (member == null) {
                 throw new Mismatch(location + JsonSchema.describeWrongType(tag, byName.keySet()));
@@ -251,7 +262,8 @@ final class ExactCodecs {
         }
         RecordAccess access = new RecordAccess(type.getRawClass(), location);
         String name = simpleName(type.getRawClass());
-        Map<String, Field> fields = new LinkedHashMap<>();
+        List<Field> fields = new ArrayList<>();
+        Map<String, Field> byName = new LinkedHashMap<>();
         Map<String, Object> properties = new LinkedHashMap<>();
         List<String> required = new ArrayList<>();
         String tag = union.isEmpty() ? "" : quote(TYPE_FIELD) + ":" + quote(name);
@@ -259,7 +271,7 @@ final class ExactCodecs {
             open('{', out, depth);
             out.append(tag);
             FormatMeter.charge((long) FormatMeter.FIELD_STEPS * fields.size());
-            for (Field field : fields.values()) {
+            for (Field field : fields) {
                 Object component = access.get(value, field.index());
                 if (!field.optional() || !(component == null || component.equals(field.absent()))) {
                     field.codec().writer().write(component, separate(out).append(field.label()), depth + 1);
@@ -271,7 +283,7 @@ final class ExactCodecs {
         Object schema = Map.of(
                 "type", "object", "properties", properties, "required", required, "additionalProperties", tolerant);
         definitions.put(reference, schema);
-        Reader reader = node -> access.create(components(node, name, fields));
+        Reader reader = node -> access.create(components(node, name, fields, byName));
         Codec codec = new Codec(reader, writer, Map.of("$ref", reference));
         records.put(List.of(type, union), codec); // before the components, because a record may contain itself
         if (!union.isEmpty()) {
@@ -284,7 +296,9 @@ final class ExactCodecs {
             boolean optional = access.isOptional(component);
             Object absent = component.getType() == Optional.class ? Optional.empty() : null;
             String label = quote(component.getName()) + ":";
-            fields.put(component.getName(), new Field(fields.size(), label, inside, optional, absent, content));
+            Field field = new Field(fields.size(), component.getName(), label, inside, optional, absent, content);
+            fields.add(field);
+            byName.put(field.name(), field);
             supported(
                     properties.put(component.getName(), content.schema()) == null,
                     inside + " collides with the field that names the record. Rename it.");
@@ -294,28 +308,35 @@ final class ExactCodecs {
     }
 
     /** Reads the fields in the order of the input, so that a streaming decoder could report the same fault. */
-    private @Nullable Object[] components(JsonNode node, String name, Map<String, Field> fields) {
+    private @Nullable Object[] components(ParsedJson node, String name, List<Field> fields, Map<String, Field> byName) {
         FormatMeter.charge((long) FormatMeter.FIELD_STEPS * fields.size());
         @Nullable Object[] components = new Object[fields.size()];
-        for (Map.Entry<String, JsonNode> next : node.properties()) {
-            Field field = fields.get(next.getKey());
-            JsonNode value = next.getValue();
-            if (field != null && !(field.optional() && value.isNull())) {
+        int expected = 0;
+        for (ParsedJson value = node.first; value != null; value = value.next) {
+            // The writer emits the fields in their declared order, so most need no lookup.
+            Field field = expected < fields.size()
+                            && value.name().isAscii(fields.get(expected).name())
+                    ? fields.get(expected)
+                    : byName.get(value.name().text());
+            expected = field == null ? expected : field.index() + 1;
+            if (field != null && !(field.optional() && value.kind == Kind.NULL)) {
                 components[field.index()] = field.codec().reader().read(value);
             } else if (field == null
                     && !tolerant
-                    && !(next.getKey().equals(TYPE_FIELD) && name.equals(value.textValue()))) {
-                throw new Mismatch(name + JsonSchema.describeWrongField(next.getKey(), fields.keySet()));
+                    && !(value.name().isAscii(TYPE_FIELD) && name.equals(stringOf(value)))) {
+                throw new Mismatch(
+                        name + JsonSchema.describeWrongField(value.name().text(), byName.keySet()));
             }
         }
-        fields.forEach((key, field) -> {
-            if (components[field.index()] == null) {
-                if (!field.optional() && !node.has(key)) {
+        for (int i = 0; i < components.length; i++) {
+            if (components[i] == null) {
+                Field field = fields.get(i);
+                if (!field.optional() && node.member(field.name()) == null) {
                     throw new Mismatch(field.location() + " is missing.");
                 }
-                components[field.index()] = field.absent();
+                components[i] = field.absent();
             }
-        });
+        }
         return components;
     }
 
@@ -350,8 +371,12 @@ final class ExactCodecs {
         return '"' + new String(JsonStringEncoder.getInstance().quoteAsString(text)) + '"';
     }
 
-    private static JsonNode object(JsonNode node, String location) {
-        require(node.isObject(), location, "an object");
+    private static @Nullable String stringOf(@Nullable ParsedJson node) {
+        return node != null && node.kind == Kind.STRING ? node.text() : null;
+    }
+
+    private static ParsedJson object(ParsedJson node, String location) {
+        require(node.kind == Kind.OBJECT, location, "an object");
         return node;
     }
 

@@ -53,7 +53,8 @@ record ExactScalar(
     private static final String TIME = "\\d\\d:\\d\\d(:\\d\\d(\\.\\d{1,9})?)?";
 
     private static final String OFFSET = "([Zz]|[-+]\\d\\d:\\d\\d)";
-    private static final Predicate<String> WHOLE = matches("0|-?[1-9]\\d{0,498}");
+    private static final int WHOLE_DIGITS_MAX = 499;
+    private static final Predicate<String> WHOLE = ExactScalar::isWhole;
     private static final Map<Class<?>, ExactScalar> BY_TYPE = new HashMap<>();
 
     static {
@@ -87,7 +88,13 @@ record ExactScalar(
 
         String dateTime = DATE + "[Tt]" + TIME;
         String example = "an RFC 3339 time such as 2030-01-31T10:00:00Z";
-        add(Instant.class, example, "string date-time", matches(dateTime + OFFSET), ExactScalar::parseInstant);
+        Predicate<String> instant = matches(dateTime + OFFSET);
+        add(
+                Instant.class,
+                example,
+                "string date-time",
+                value -> UtcText.matches(value) || instant.test(value),
+                value -> UtcText.matches(value) ? UtcText.parse(value) : parseInstant(value));
         time(OffsetDateTime.class, "date-time", dateTime + OFFSET, ISO_OFFSET_DATE_TIME, OffsetDateTime::from);
         time(OffsetTime.class, "time", TIME + OFFSET, ISO_OFFSET_TIME, OffsetTime::from);
         time(LocalDateTime.class, "date-time-local", dateTime, ISO_LOCAL_DATE_TIME, LocalDateTime::from);
@@ -154,6 +161,18 @@ record ExactScalar(
 
     static boolean hasValueHash(Class<?> type) {
         return BY_TYPE.containsKey(type) && !type.isArray();
+    }
+
+    /** Returns whether the text matches {@code 0|-?[1-9][0-9]{0,498}}. A regular expression takes several times as long. */
+    private static boolean isWhole(String text) {
+        int first = text.startsWith("-") ? 1 : 0;
+        int digits = text.length() - first;
+        for (int i = first; i < text.length(); i++) {
+            if (text.charAt(i) < '0' || text.charAt(i) > '9') {
+                return false;
+            }
+        }
+        return digits > 0 && digits <= WHOLE_DIGITS_MAX && (text.charAt(first) != '0' || text.length() == 1);
     }
 
     static boolean isWellFormed(String text) {

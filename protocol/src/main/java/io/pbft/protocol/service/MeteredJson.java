@@ -8,7 +8,7 @@ import java.io.ByteArrayOutputStream;
 /** Charges for JSON text before it is parsed or buffered. The sum does not depend on how Jackson divides its output. */
 final class MeteredJson extends ByteArrayOutputStream {
     private static final int UNITS_PER_STEP = 4;
-    private static final int CHEAP_DIGITS = 14;
+    static final int CHEAP_DIGITS = 14;
 
     private long units;
     private long writtenBytes;
@@ -20,6 +20,22 @@ final class MeteredJson extends ByteArrayOutputStream {
     static void chargeInput(Bytes json) {
         if (JarBehavior.METERED_DATA.applies()) {
             new MeteredJson().charge(json);
+        }
+    }
+
+    /**
+     * Charges as much as {@link #chargeInput} for valid JSON in ASCII that has no escape and no long number.
+     *
+     * @param stringBytes the bytes that follow the opening quotes, up to and including the closing ones
+     * @param elements the number of opening brackets and commas
+     * @param elementLevels the sum of their depths
+     */
+    static void chargePlainInput(int size, int stringBytes, int elements, int elementLevels) {
+        if (JarBehavior.METERED_DATA.applies()) {
+            long steps = 2L * (size - stringBytes - elements)
+                    + (long) FormatMeter.ELEMENT_STEPS * elements
+                    + 2L * elementLevels;
+            FormatMeter.charge(steps + 2L * stringBytes / UNITS_PER_STEP);
         }
     }
 
