@@ -59,21 +59,22 @@ record KeyType(List<PartType> parts) {
 
     /** Encodes all parts or only the leading ones. The result is a prefix of exactly the keys that start with those parts. */
     Bytes encode(@Nullable Object... leading) {
-        List<Object> values = flatten(leading);
-        String text = "";
+        boolean isFlat = leading.length == 1 && leading[0] != null && !(leading[0] instanceof Record);
+        List<Object> values = isFlat ? List.of(leading[0]) : flatten(leading);
+        Bytes key = Bytes.EMPTY;
         for (int i = 0; i < values.size(); i++) {
             if (i == parts.size() || !parts.get(i).accepts(values.get(i).getClass())) {
                 // The name of the value's class may differ between JDKs.
                 throw new IllegalArgumentException(
                         "the value for part " + (i + 1) + " does not fit a key with the parts [" + this + "]");
             }
-            text = text.concat(parts.get(i).encode(values.get(i)));
+            Bytes part = parts.get(i).encode(values.get(i));
+            key = i == 0 ? part : key.concat(part);
         }
-        return withinLimit(text);
+        return withinLimit(key);
     }
 
-    static Bytes withinLimit(String parts) {
-        Bytes encoded = Bytes.utf8(parts);
+    static Bytes withinLimit(Bytes encoded) {
         if (encoded.size() > Table.KEY_BYTES_MAX) {
             throw new IllegalArgumentException(
                     "a key of a table or index has at most " + Table.KEY_BYTES_MAX + " bytes, not " + encoded.size());

@@ -8,7 +8,9 @@ import io.pbft.protocol.service.Rejection;
 import io.pbft.protocol.service.rules.JarBehavior;
 import io.pbft.replica.limits.WorkMeter;
 import java.util.ArrayList;
+import java.util.HashMap;
 import java.util.List;
+import java.util.Map;
 import java.util.Optional;
 import java.util.stream.Stream;
 
@@ -34,12 +36,16 @@ final class Layout {
     private final Bytes key;
     private final Bytes rows;
     private final Bytes encoded;
+    private final Bytes failedRows;
+    private final Map<String, Bytes> entriesByIndex = new HashMap<>();
     private final List<String> declared = new ArrayList<>();
 
     Layout(String table, KeyType keyType, List<? extends Index<?>> indexes) {
         this.table = requireName(table);
         this.key = path(LAYOUTS, table);
         this.rows = path(table);
+        this.failedRows = path(FAILURES, table, "");
+        indexes.forEach(index -> entriesByIndex.put(index.name, entriesOf(index.name)));
         if (indexes.stream().map(index -> index.name).distinct().count() < indexes.size()) {
             throw new IllegalArgumentException("the table " + table + " has two indexes with the same name");
         }
@@ -74,7 +80,8 @@ final class Layout {
     }
 
     Bytes entriesOf(String index) {
-        return path("_index", table, index);
+        Bytes declaredPrefix = entriesByIndex.get(index);
+        return declaredPrefix != null ? declaredPrefix : path("_index", table, index);
     }
 
     /** Returns the prefix of the unfinished builds. The value of each is the key at which the build continues. */
@@ -93,7 +100,7 @@ final class Layout {
 
     /** Returns the prefix of the failed rows that an index lacks, or of all failed rows if the name is empty. */
     Bytes failuresOf(String index) {
-        return path(FAILURES, table, index);
+        return index.isEmpty() ? failedRows : path(FAILURES, table, index);
     }
 
     Bytes failure(String index, Bytes row) {

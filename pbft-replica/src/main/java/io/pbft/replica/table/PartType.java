@@ -27,6 +27,8 @@ enum PartType {
 
     private static final int PART_STEPS = 30;
     private static final int LONG_DIGITS = 19;
+    private static final Bytes ZEROS = end("0".repeat(LONG_DIGITS));
+    private static final Bytes NEGATIVE_ZEROS = Bytes.utf8("-").concat(ZEROS);
     private static final DateTimeFormatter NANOSECONDS =
             new DateTimeFormatterBuilder().appendInstant(9).toFormatter(Locale.ROOT);
 
@@ -46,19 +48,23 @@ enum PartType {
     }
 
     /** Encodes a value whose class this type {@link #accepts}. */
-    String encode(Object value) {
+    Bytes encode(Object value) {
         FormatMeter.charge(PART_STEPS + (value instanceof String text ? 2L * text.length() : 0));
         FormatMeter.chargeScalar(value);
-        String encoded = switch (this) {
+        return switch (this) {
             case TEXT ->
-                value instanceof LocalDate
-                        ? requireFourDigitYear(value.toString())
-                        : escape(value instanceof Enum<?> constant ? constant.name() : value.toString());
-            case INTEGER -> pad(((Number) value).longValue());
-            case INSTANT -> requireFourDigitYear(NANOSECONDS.format((Instant) value));
-            case BYTES -> ((Bytes) value).toHex();
+                end(
+                        value instanceof LocalDate
+                                ? requireFourDigitYear(value.toString())
+                                : escape(value instanceof Enum<?> constant ? constant.name() : value.toString()));
+            case INTEGER -> padAndEnd(((Number) value).longValue());
+            case INSTANT -> end(requireFourDigitYear(NANOSECONDS.format((Instant) value)));
+            case BYTES -> end(((Bytes) value).toHex());
         };
-        return encoded + END;
+    }
+
+    private static Bytes end(String text) {
+        return Bytes.utf8(text + END);
     }
 
     private static String escape(String text) {
@@ -79,9 +85,14 @@ enum PartType {
         return c <= '%' ? "%" + HexFormat.of().withUpperCase().toHexDigits((byte) c) : Character.toString(c);
     }
 
-    private static String pad(long number) {
-        String digits = Long.toString(number & Long.MAX_VALUE);
-        return (number < 0 ? "-" : "") + "0".repeat(LONG_DIGITS - digits.length()) + digits;
+    /** Writes the lower 63 bits as 19 digits, after a minus sign if the number is negative. */
+    private static Bytes padAndEnd(long number) {
+        byte[] text = (number < 0 ? NEGATIVE_ZEROS : ZEROS).toByteArray();
+        int at = text.length - END.length();
+        for (long rest = number & Long.MAX_VALUE; rest > 0; rest /= 10) {
+            text[--at] = (byte) ('0' + rest % 10);
+        }
+        return Bytes.wrap(text);
     }
 
     private static String requireFourDigitYear(String time) {

@@ -64,12 +64,13 @@ public final class RowName {
     private static Optional<String> encode(PartType type, String text) {
         try {
             return Optional.of(type.encode(
-                    switch (type) {
-                        case TEXT -> text;
-                        case INTEGER -> Long.valueOf(text);
-                        case INSTANT -> Instant.parse(text);
-                        case BYTES -> Bytes.wrap(Base64.getDecoder().decode(text));
-                    }));
+                            switch (type) {
+                                case TEXT -> text;
+                                case INTEGER -> Long.valueOf(text);
+                                case INSTANT -> Instant.parse(text);
+                                case BYTES -> Bytes.wrap(Base64.getDecoder().decode(text));
+                            })
+                    .toUtf8());
         } catch (IllegalArgumentException | DateTimeException e) {
             return Optional.empty();
         }
@@ -109,6 +110,6 @@ public final class RowName {
             key.append(Optional.ofNullable(parts.get(i).get(type.parts().get(i)))
                     .orElseThrow(() -> new IllegalArgumentException(mismatch)));
         }
-        return Layout.path(table).concat(KeyType.withinLimit(key.toString()));
+        return Layout.path(table).concat(KeyType.withinLimit(Bytes.utf8(key.toString())));
     }
 }

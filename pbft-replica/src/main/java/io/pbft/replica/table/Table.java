@@ -350,7 +350,8 @@ public final class Table<K, V> {
             }
         }
         List<Bytes> added = entries(key, row);
-        List<Bytes> kept = removed.stream().filter(added::contains).toList();
+        List<Bytes> kept = new ArrayList<>(removed);
+        kept.retainAll(added);
         removed.removeAll(kept);
         if (value.isPresent() && state.get(layout.failure("", key)).isPresent()) {
             removed.add(layout.failure("", key));
