@@ -15,6 +15,10 @@ final class KeyHash {
         for (; at + Long.BYTES <= key.size(); at += Long.BYTES) {
             hash = mix(hash ^ key.getLong(at));
         }
+        if (at > 0) {
+            // The last eight bytes include the tail.
+            return mix(hash ^ key.getLong(key.size() - Long.BYTES));
+        }
         long tail = 0;
         for (; at < key.size(); at++) {
             tail = tail << Byte.SIZE | (key.get(at) & 0xff);

@@ -63,8 +63,9 @@ final class WriteOverlay implements State {
      * Recent reads of small durable values, by hash. Every operation of a service may read a key that is rarely written, such
      * as the layout of a table.
      */
-    private final @Nullable DurableRead[] durableReads = new DurableRead[64];
+    private final @Nullable DurableRead[] durableReads = new DurableRead[256];
 
+    private final DurableGaps durableGaps;
     private final DurableState durableState;
     private final KeyHash keyHash = new KeyHash();
     private final EmptyKeyRanges emptyRanges = new EmptyKeyRanges();
@@ -80,6 +81,7 @@ final class WriteOverlay implements State {
 
     WriteOverlay(DurableState durableState) {
         this.durableState = durableState;
+        this.durableGaps = new DurableGaps(durableState);
     }
 
     /** See {@link io.pbft.checkpoint.store.StateStore#setUndoMark}. */
@@ -144,14 +146,23 @@ final class WriteOverlay implements State {
     /** Drops the writes of a checkpoint that has become durable. */
     void dropPersistedWriteSet(WriteSet taken) {
         pendingSets.remove(taken);
-        Arrays.fill(durableReads, null);
+        forgetDurableState();
         dropRangesIfTooMany();
+    }
+
+    /**
+     * Clears the caches of the durable state. They may be stale between a checkpoint's commit and this call, but only for
+     * the keys of that checkpoint, which a read still finds in its pending set.
+     */
+    private void forgetDurableState() {
+        Arrays.fill(durableReads, null);
+        durableGaps.clear();
     }
 
     /** Discards all pending changes because the underlying state was replaced. */
     void clear() {
         pendingSets.clear();
-        Arrays.fill(durableReads, null);
+        forgetDurableState();
         emptyRanges.clear();
         startWriteSet();
     }
@@ -168,7 +179,13 @@ final class WriteOverlay implements State {
         DurableRead read = durableReads[slot];
         if (read == null || !read.key().equals(key)) {
             Bytes place = StateTree.prefixedKey(StateTree.APPLICATION_KEYSPACE, key);
+            if (durableGaps.contains(place)) {
+                return Optional.empty();
+            }
             read = new DurableRead(key.compact(), durableState.get(place));
+            if (read.value().isEmpty()) {
+                durableGaps.onAbsent(place);
+            }
             boolean small = read.value().map(Bytes::size).orElse(0) <= StateTree.INLINE_VALUE_BYTES_MAX;
             durableReads[slot] = small ? read : null;
         }

@@ -7,6 +7,7 @@ import io.pbft.crypto.Bytes;
 import io.pbft.crypto.Digest;
 import java.nio.ByteBuffer;
 import java.util.List;
+import java.util.Objects;
 import org.jspecify.annotations.Nullable;
 import org.lmdbjava.Txn;
 
@@ -15,10 +16,13 @@ import org.lmdbjava.Txn;
  * methods throw {@link CorruptRecord} for the first corrupt record on their way.
  */
 public final class StoredTree {
-    /** Every lookup passes through the top of the tree, so those nodes are cached. */
-    private static final int CACHED_DEPTH_MAX = 2;
+    /**
+     * Every lookup passes through the top four levels of the tree, so each of their positions has a slot in the cache. The fourth
+     * level has 4,096 positions, so only its inner nodes are cached, which need at most 3.5 MB.
+     */
+    private static final int CACHED_DEPTH_MAX = 3;
 
-    private static final int CACHED_NODES = 1024;
+    private static final int CACHED_NODES = 1 + 16 + 256 + 4_096;
     private static final int CACHED_BODY_BYTES_MAX = 2048;
 
     private record LookupResult(StoredNode leaf, int depth, EncodedLeafEntry item) {}
@@ -73,19 +77,29 @@ public final class StoredTree {
 
     private @Nullable LookupResult find(NodeRef root, Bytes key) {
         Bytes hash = Digest.of(key).toBytes();
-        NodeRef ref = root;
-        for (int depth = 0; ref != null; depth++) {
-            StoredNode node = loadCached(ref, depth);
-            if (node == null) {
-                throw new CorruptRecord(path(hash, depth), ref.digest(), null);
+        StoredNode node = require(root, hash, 0, 0);
+        int depth = 0;
+        for (int slot = 0; !node.isLeaf(); ) {
+            int step = StateTree.childIndex(hash, depth++);
+            int link = node.linkIndexOfChild(step);
+            if (link < 0) {
+                return null;
             }
-            if (node.isLeaf()) {
-                EncodedLeafEntry item = node.find(key.toByteArray());
-                return item == null ? null : new LookupResult(node, depth, item);
-            }
-            ref = node.child(StateTree.childIndex(hash, depth));
+            slot = childSlot(slot, step);
+            // A cached child needs no copy of its digest.
+            StoredNode cached = cached(node.linkAddress(link), depth, slot);
+            node = cached != null ? cached : require(Objects.requireNonNull(node.child(step)), hash, depth, slot);
         }
-        return null;
+        EncodedLeafEntry item = node.find(key.toByteArray());
+        return item == null ? null : new LookupResult(node, depth, item);
+    }
+
+    private StoredNode require(NodeRef ref, Bytes hash, int depth, int slot) {
+        StoredNode node = loadCached(ref, depth, slot);
+        if (node == null) {
+            throw new CorruptRecord(path(hash, depth), ref.digest(), null);
+        }
+        return node;
     }
 
     private static Bytes path(Bytes hash, int depth) {
@@ -96,15 +110,27 @@ public final class StoredTree {
         return Bytes.wrap(path);
     }
 
-    private @Nullable StoredNode loadCached(NodeRef ref, int depth) {
-        int slot = ref.digest().hashCode() & (CACHED_NODES - 1);
-        if (cachedAddresses[slot] == ref.address()) {
-            return cachedNodes[slot];
+    /** Numbers the positions level by level. The result is meaningless below the cached levels. */
+    private static int childSlot(int slot, int step) {
+        return slot * StateTree.FANOUT + 1 + step;
+    }
+
+    private @Nullable StoredNode cached(long address, int depth, int slot) {
+        return depth <= CACHED_DEPTH_MAX && cachedAddresses[slot] == address ? cachedNodes[slot] : null;
+    }
+
+    private @Nullable StoredNode loadCached(NodeRef ref, int depth, int slot) {
+        StoredNode cached = cached(ref.address(), depth, slot);
+        if (cached != null) {
+            return cached;
         }
         StoredNode node = logReader.node(ref.address(), ref.digest());
-        if (node != null && depth <= CACHED_DEPTH_MAX && node.body().length <= CACHED_BODY_BYTES_MAX) {
+        if (node != null
+                && depth < CACHED_DEPTH_MAX + (node.isLeaf() ? 0 : 1)
+                && node.body().length <= CACHED_BODY_BYTES_MAX) {
             cachedAddresses[slot] = ref.address();
-            cachedNodes[slot] = node;
+            // Only an update needs the base record, which may be a second copy of the body.
+            cachedNodes[slot] = new StoredNode(node.body(), node.linkCount(), null);
         }
         return node;
     }
@@ -152,13 +178,14 @@ public final class StoredTree {
 
     private @Nullable NodeRef refAtPath(NodeRef root, Bytes path) {
         NodeRef ref = root;
-        for (int depth = 0; ref != null && depth < path.size(); depth++) {
-            StoredNode node = loadCached(ref, depth);
+        for (int depth = 0, slot = 0; ref != null && depth < path.size(); depth++) {
+            StoredNode node = loadCached(ref, depth, slot);
             if (node == null) {
                 throw new CorruptRecord(path.slice(0, depth), ref.digest(), null);
             }
             int step = path.get(depth);
             ref = node.isLeaf() || step < 0 || step >= StateTree.FANOUT ? null : node.child(step);
+            slot = childSlot(slot, step);
         }
         return ref;
     }

@@ -121,6 +121,53 @@ class WriteOverlayTest {
         assertThat(state.get(KEY)).isEmpty();
     }
 
+    /** Every write to a table reads the row's failure record, which almost never exists. */
+    @Test
+    void readsOfAnEmptyRangeRarelyReachTheDurableState() {
+        state.put(Bytes.utf8("a"), VALUE);
+        state.put(Bytes.utf8("z"), VALUE);
+        persist(state.sealWriteSet());
+        Random random = new Random(1);
+        for (int i = 0; i < 10_000; i++) {
+            assertThat(state.get(Bytes.utf8("failed" + random.nextInt(1_000_000))))
+                    .isEmpty();
+        }
+        assertThat(durableReads).isLessThan(1_000);
+        assertThat(state.get(Bytes.utf8("a"))).contains(VALUE);
+        assertThat(state.get(Bytes.utf8("z"))).contains(VALUE);
+    }
+
+    @Test
+    void keyInAKnownGapIsFoundAfterAWriteACheckpointAndAnInstall() {
+        findGapFromA();
+        state.mark();
+        state.put(KEY, VALUE);
+        assertThat(state.get(KEY)).contains(VALUE);
+        state.undo();
+        assertThat(state.get(KEY)).isEmpty();
+
+        state.put(KEY, VALUE);
+        WriteSet sealed = state.sealWriteSet();
+        findGapFromA();
+        assertThat(state.get(KEY)).contains(VALUE);
+        persist(sealed);
+        assertThat(state.get(KEY)).contains(VALUE);
+
+        findGapFromA();
+        durable.put(StateTree.prefixedKey(StateTree.APPLICATION_KEYSPACE, Bytes.utf8("c")), VALUE);
+        state.clear();
+        assertThat(state.get(Bytes.utf8("c"))).contains(VALUE);
+    }
+
+    private void findGapFromA() {
+        for (int i = 0; i < DurableGaps.ABSENT_READS_PER_SEEK; i++) {
+            assertThat(state.get(Bytes.utf8("a" + i))).isEmpty();
+        }
+        int before = durableReads;
+        assertThat(state.get(Bytes.utf8("b"))).isEmpty();
+        assertThat(durableReads).isEqualTo(before);
+    }
+
     /**
      * Covers several checkpoints in flight, tables that grow during an operation, and undo after such growth. A scan of
      * the empty prefix sorts all pending keys, so only the runs without it cover partly sorted sets.
