@@ -79,6 +79,13 @@ public final class CharterScenario {
         }
     }
 
+    /** Returns the trace hash of a run that must pass. */
+    static long traceHash(long seed) {
+        CharterScenario scenario = new CharterScenario(seed);
+        scenario.run();
+        return scenario.cluster.world.trace().hash();
+    }
+
     private void run() {
         Stream<Action> agents =
                 IntStream.range(0, 4).mapToObj(id -> new Action.SetRecoveryAgent(id, key("agent " + id)));

@@ -108,6 +108,13 @@ public final class RepairScenario {
         }
     }
 
+    /** Returns the trace hash of a run that must pass. */
+    static long traceHash(long seed) {
+        RepairScenario scenario = new RepairScenario(seed);
+        scenario.run();
+        return scenario.cluster.world.trace().hash();
+    }
+
     private void run() {
         cluster.start(0);
         for (int left = random.nextInt(20); left > 0; left--) {

@@ -27,8 +27,15 @@ class TraceHashTest {
         return SimOptions.parse(words);
     }
 
+    /** {@code charter SEED} and {@code repair SEED} run scenarios that no options can select. */
     private static String hash(String line) {
-        return Long.toHexString(Simulation.run(options(line), false).traceHash());
+        String[] words = line.split(" ", 2);
+        return Long.toHexString(
+                switch (words[0]) {
+                    case "charter" -> CharterScenario.traceHash(Long.parseLong(words[1]));
+                    case "repair" -> RepairScenario.traceHash(Long.parseLong(words[1]));
+                    default -> Simulation.run(options(line), false).traceHash();
+                });
     }
 
     @Test
