@@ -30,6 +30,14 @@ class ReplicaStatusTest {
                 .isEqualTo(status);
     }
 
+    /** The record is API, so each further component would leave one more old constructor to maintain. */
+    @Test
+    void statusGainsNoComponent() {
+        assertThat(ReplicaStatus.class.getRecordComponents())
+                .as("add the field to HealthReport instead; see \"A status field\" in docs/contributing/adding.md")
+                .hasSize(26);
+    }
+
     @Test
     void invalidStatusIsRejected() {
         for (String text : List.of("", "null", "[]", "{\"id\": \"two\"}")) {
