@@ -1,6 +1,7 @@
 package io.pbft.cli;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
 import io.pbft.cli.run.JavaCommand;
 import java.io.IOException;
@@ -266,6 +267,27 @@ class LauncherTest {
             esac
             """);
         assertThat(runWith("JAVA_TOOL_OPTIONS=-XX:+UseG1GC", "get").out()).contains("-XX:SharedArchiveFile=");
+    }
+
+    /** Linux discards a signal for process 1 unless it has a handler, so a container could not be stopped. */
+    @ParameterizedTest
+    @ValueSource(strings = {"TERM", "INT", "HUP"})
+    void backupAsFirstProcessReceivesInputAndSignals(String signal) throws Exception {
+        // A process that was started in the background or by nohup inherits ignored signals.
+        String container = "unshare -pf --kill-child env --default-signal ";
+        assumeTrue(run(Path.of("sh"), "-c", container + "true").exit() == 0, "this user cannot create namespaces");
+        script(jdk.resolve("bin/java"), """
+            #!/bin/sh
+            case $PPID:$* in 1:*backup) ;; *) exit 0 ;; esac
+            trap 'echo stopped; exit 9' TERM
+            read -r signal
+            kill -s "$signal" 1
+            sleep 5 & wait
+            """);
+        String launch = "echo " + signal + " | " + container + "\"$0\" backup";
+        Run run = run(Path.of("sh"), "-c", launch, root.resolve("pbft").toString());
+        assertThat(run.out()).as(run.err()).isEqualTo("stopped\n");
+        assertThat(run.exit()).isEqualTo(9);
     }
 
     /** Like /usr/bin/java on macOS and the shims of version managers, this java is neither in a JDK nor a link into one. */
