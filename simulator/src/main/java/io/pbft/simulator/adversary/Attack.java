@@ -18,9 +18,9 @@ import io.pbft.protocol.NodeId;
  * every call to a second copy of the attack too, and fails if the copies differ. It cannot detect a dependency on the
  * iteration order of {@code Set.of}, {@code Map.of} or hash tables with enum keys, so use sorted collections.
  *
- * <p>A call must not block. If it throws, sleeps, exits the JVM, exceeds a million loop iterations and method calls, or takes
- * ten seconds, the simulation ends with an error that names the line. A real replica logs that error and crashes. The
- * simulator also rejects an attack that starts a thread, or that sends over a million extra messages in a short run.
+ * <p>A call must not block. If it throws, sleeps, exits the JVM, or exceeds a million loop iterations and method calls, the
+ * simulation ends with an error that names the line. A real replica logs that error and crashes. The simulator also rejects an
+ * attack that takes ten seconds, starts a thread, or reacts to the messages of a short run with over a million extra ones.
  */
 public interface Attack {
     /**

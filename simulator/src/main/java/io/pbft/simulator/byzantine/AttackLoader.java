@@ -43,7 +43,7 @@ final class AttackLoader extends ClassLoader implements Consumer<String> {
     /** The names of the API's methods and constants that the loaded classes use. */
     final Set<String> usedNames = new TreeSet<>();
 
-    /** The messages that the attack has sent in addition to those of the correct code. */
+    /** The messages that the attack has sent in reaction to messages, in addition to those of the correct code. */
     long extraMessages;
 
     private final AttackCode code;

@@ -18,8 +18,6 @@ import java.util.Optional;
 final class AttackSession {
     private static final int BATCHES_MAX = 256;
 
-    final AttackWatchdog watchdog = new AttackWatchdog();
-
     private final Map<Digest, Batch> recentBatches = new LinkedHashMap<>();
     private final Map<String, List<AttackLoader>> loaders = new HashMap<>();
     private final Map<NodeId, ByzantineHost> members = new HashMap<>();

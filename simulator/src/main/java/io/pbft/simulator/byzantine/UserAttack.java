@@ -15,7 +15,6 @@ import java.util.List;
 import java.util.Objects;
 import java.util.SplittableRandom;
 import java.util.concurrent.TimeoutException;
-import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.function.BiPredicate;
 import java.util.random.RandomGenerator;
 import org.jspecify.annotations.Nullable;
@@ -44,7 +43,7 @@ final class UserAttack extends Behaviour {
     private final BehaviourSpec spec;
     private final ByzantineHost host;
     private final List<Copy> copies;
-    private final AtomicBoolean hasFailed = new AtomicBoolean();
+    private boolean hasFailed;
 
     UserAttack(BehaviourSpec spec, ByzantineHost host) {
         this.spec = spec;
@@ -124,11 +123,9 @@ final class UserAttack extends Behaviour {
 
     /** Calls every copy. A failure goes to the host, because the replica's driver would treat an exception as its own. */
     private Decision decide(String method, BehaviourContext context, BiPredicate<Attack, FaultyReplica> call) {
-        Thread caller = Thread.currentThread();
-        AttackWatchdog watchdog = host.collusionState().attacks.watchdog;
         try {
-            watchdog.enter(() -> onTimeout(caller));
-            if (!hasFailed.get()) {
+            SimulationThread.setRunning(this);
+            if (!hasFailed) {
                 Decision decision = copies.get(0).decide(method, context, call);
                 Decision control = copies.size() == 1 ? decision : copies.get(1).decide(method, context, call);
                 if (decision.equals(control)) {
@@ -141,31 +138,23 @@ final class UserAttack extends Behaviour {
                                 + decision + " in one copy of the attack, but " + control + " in a second copy");
             }
         } catch (AttackException e) {
-            if (!hasFailed.getAndSet(true)) {
-                host.onAttackFailed(withReplica(e.getMessage(), e.getCause()));
-            }
+            hasFailed = true;
+            host.onAttackFailed(withReplica(e.getMessage(), e.getCause()));
         } finally {
-            watchdog.exit();
+            SimulationThread.setRunning(null);
         }
         return new Decision(false, List.of());
     }
 
-    /** Runs on the watchdog's thread, while {@code caller} is still in the attack. */
-    private void onTimeout(Thread caller) {
-        String problem = "has blocked or computed for " + AttackWatchdog.SECONDS_MAX
+    /** Returns the error for a run whose thread is stuck in this attack. If that thread ever continues, its run ends. */
+    AttackException abandon(Thread simulation) {
+        String problem = "has blocked or computed for " + SimulationThread.SECONDS_MAX
                 + " seconds of real time. To wait, use onTick or a delay";
         TimeoutException cause = new TimeoutException();
-        cause.setStackTrace(caller.getStackTrace());
-        AttackException failure =
-                withReplica(AttackLoader.place(spec.name(), cause) + ": the attack " + problem, cause);
-        hasFailed.set(true);
+        cause.setStackTrace(simulation.getStackTrace());
         copies.forEach(copy -> copy.loader.stop(problem));
-        caller.interrupt();
-        if (caller instanceof SimulationThread simulation) {
-            simulation.abandon(failure);
-        } else {
-            host.onAttackFailed(failure);
-        }
+        simulation.interrupt();
+        return withReplica(AttackLoader.place(spec.name(), cause) + ": the attack " + problem, cause);
     }
 
     private AttackException withReplica(@Nullable String message, @Nullable Throwable cause) {
@@ -183,8 +172,11 @@ final class UserAttack extends Behaviour {
         private long view;
         private boolean isInCall;
 
-        /** The first message of {@code onSend} replaces the original, so it is not an extra message. */
-        private int replacementCount;
+        /**
+         * How many messages of this call are exempt from the run's limit. The first message of {@code onSend} replaces the
+         * original. The messages of {@code onTick} cannot multiply, because only the clock causes that call.
+         */
+        private int exemptCount;
 
         Copy(AttackCode code, AttackLoader loader) {
             this.code = code;
@@ -199,7 +191,11 @@ final class UserAttack extends Behaviour {
             Attack created = attack;
             view = context.highestSentView();
             sends.clear();
-            replacementCount = method.equals("onSend") ? 1 : 0;
+            exemptCount = switch (method) {
+                case "onTick" -> SENDS_PER_CALL_MAX;
+                case "onSend" -> 1;
+                default -> 0;
+            };
             isInCall = true;
             try {
                 return new Decision(loader.call(code.name, () -> call.test(created, this)), List.copyOf(sends));
@@ -260,7 +256,7 @@ final class UserAttack extends Behaviour {
                 throw loader.stop("sent more than " + SENDS_PER_CALL_MAX + " messages in one call");
             } else if (!host.isPeer(to)) {
                 host.onMisaddressed(spec);
-            } else if (sends.size() >= replacementCount && ++loader.extraMessages > host.extraMessagesMax()) {
+            } else if (sends.size() >= exemptCount && ++loader.extraMessages > host.extraMessagesMax()) {
                 throw loader.stop("sent more than " + host.extraMessagesMax() + " extra messages in this run. If"
                         + " faulty replicas repeat each other's messages, repeat each message only once");
             } else {

@@ -1,21 +1,10 @@
 package io.pbft.simulator.byzantine;
 
-import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
-import static org.mockito.Mockito.mock;
 
 import io.pbft.crypto.Bytes;
-import io.pbft.protocol.Quorum;
-import io.pbft.protocol.Sealer;
 import io.pbft.protocol.kv.KvOperation;
-import io.pbft.replica.Outbox;
-import io.pbft.replica.core.Config;
-import io.pbft.replica.core.Core;
-import io.pbft.replica.core.Effects;
-import io.pbft.replica.core.Input;
 import io.pbft.replica.kv.KvStateMachine;
-import io.pbft.replica.server.Corruption;
-import io.pbft.simulator.BehaviourSpec;
 import io.pbft.simulator.SimOptions;
 import io.pbft.simulator.Simulation;
 import io.pbft.simulator.junit.SimulatedCluster;
@@ -24,7 +13,6 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.concurrent.Callable;
-import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
 import java.util.concurrent.Future;
@@ -40,15 +28,14 @@ class HungAttackTest {
     @TempDir
     Path dir;
 
-    /** The cases run concurrently, because each of them waits for the watchdog. */
+    /** The cases run concurrently, because each of them waits for the limit on real time. */
     @Test
     void hungAttackEndsWithItsLine() throws Exception {
         List<Callable<Object>> cases = List.of(
                 () -> simulate("Stuck", "new Semaphore(0).acquireUninterruptibly();"),
                 () -> simulate("Slow", "new CountDownLatch(1).await(4, TimeUnit.SECONDS);"),
-                HungAttackTest::blockAfterManyCalls,
-                this::minimize,
-                this::runInARealReplica);
+                () -> simulate("Late", "if (r.elapsed().toSeconds() > 20) " + BLOCK),
+                this::minimize);
         ExecutorService threads = Executors.newCachedThreadPool();
         try {
             for (Future<Object> result : threads.invokeAll(cases)) {
@@ -61,19 +48,10 @@ class HungAttackTest {
 
     private Object simulate(String name, String onTick) throws IOException {
         Path file = attack(name, onTick);
-        return assertThatThrownBy(() -> Simulation.run(SimOptions.parse(List.of("--byzantine", "0=" + file))))
+        SimOptions options = SimOptions.parse(List.of("--think", "10000", "--byzantine", "0=" + file));
+        return assertThatThrownBy(() -> Simulation.run(options))
                 .isInstanceOf(AttackException.class)
                 .hasMessageStartingWith(file + ":4: the attack has blocked");
-    }
-
-    private static Object blockAfterManyCalls() {
-        AttackWatchdog watchdog = new AttackWatchdog();
-        CompletableFuture<Boolean> expired = new CompletableFuture<>();
-        for (int i = 0; i < 5_000; i++) {
-            watchdog.exit();
-            watchdog.enter(() -> expired.complete(true));
-        }
-        return assertThat(expired.join()).isTrue();
     }
 
     /** The smallest run must not depend on the machine's speed, and the original failure must not be lost. */
@@ -88,20 +66,6 @@ class HungAttackTest {
                 .byzantine(1, file.toString());
         return assertThatThrownBy(() -> cluster.check(1, 5))
                 .hasMessageContainingAll("safety", "Cannot minimize", file + ":4: the attack has blocked");
-    }
-
-    private Object runInARealReplica() throws IOException {
-        CompletableFuture<Boolean> crashed = new CompletableFuture<>();
-        List<BehaviourSpec> specs =
-                BehaviourSpec.parseReplicaBehaviours("", attack("Live", BLOCK).toString());
-        new LiveByzantineReplica(specs, 0, () -> crashed.complete(true))
-                .corrupt(
-                        new Config(0, new Quorum(4), 1, SimOptions.DEFAULT_PARAMETERS),
-                        mock(Sealer.class),
-                        new Corruption.Parts(mock(Core.class), mock(Outbox.class)))
-                .core()
-                .step(new Input.Tick(0), mock(Effects.class));
-        return assertThat(crashed.join()).isTrue();
     }
 
     /** Writes an attack that falsifies every result, and that runs {@code onTick} in line 4. */

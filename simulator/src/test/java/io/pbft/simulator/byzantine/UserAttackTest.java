@@ -121,6 +121,20 @@ class UserAttackTest {
                 .hasMessageContaining("extra messages");
     }
 
+    /** The messages of onTick cannot cause further calls of onTick, so they need no limit for the whole run. */
+    @Test
+    @Tag("slow")
+    void floodFromOnTickGetsAVerdict() throws IOException {
+        Path file = attack(
+                "r.send(to, m);",
+                "int sent; public void onTick(FaultyReplica r) { Message m = r.create(Type.COMMIT, 0, 1);"
+                        + " for (int i = 0; i < 10_000 && sent++ < 1_100_000; i++) r.send(NodeId.replica(1), m); }");
+        SimOptions options = SimOptions.parse(List.of("--ops", "30", "--think", "500", "--byzantine", "0=" + file));
+        SimResult result = Runner.BUILT_IN.run(options, false);
+        assertThat(summary(result)).startsWith("ok");
+        assertThat(result.runEvents().faults().get(0).count().actions()).isEqualTo(1_100_000);
+    }
+
     @Test
     void clientCannotRunAnAttack() {
         assertThatThrownBy(() -> run("--byzantine-client 0=Mine.java"))
