@@ -1,6 +1,6 @@
 -------------------------------- MODULE Pbft --------------------------------
 (* Specifies the safety-relevant part of docs/explanation/protocol.md: which messages a replica may send, given the *)
-(* messages sent so far. See docs/contributing/model.md. Names in brackets refer to the Java code. *)
+(* messages sent so far. See spec/model.md. Names in brackets refer to the Java code. *)
 (*                                                                                                                 *)
 (* A batch is represented by its digest. Signatures are modeled by restricting senders: a correct replica sends only *)
 (* the messages that its actions allow. A Byzantine replica (in `liars') may send anything that it can sign, at any *)
