@@ -15,7 +15,7 @@ enum CallNote {
             "java/time/format/\\w+\\.(of|append)Pattern\\S* \".*[zvGF]",
             "java/text/SimpleDateFormat\\.(<init>|applyPattern)\\S* \".*z",
             "java/(lang|io|util)/\\w+\\.(format|printf)\\S* \".*%[-\\d$<]*[tT][Zc]",
-            "java/text/MessageFormat\\S* \".*\\d, *(time *, *(long|full)|(date|time) *,[^}]*z)"),
+            "java/text/MessageFormat\\S* \".*\\d, *(time *, *(long|full)|(date|time) *,[^}]{0,200}z)"),
     UNKNOWN_PATTERN(
             "has a pattern that the scan cannot read, and some pattern letters differ between JDKs. Use a constant",
             "java/(time/format/\\w+|text/SimpleDateFormat)\\.(<init>|(of|append|apply)Pattern)\\S*"
@@ -27,7 +27,7 @@ enum CallNote {
             "java/(time/(ZoneId|chrono/\\w*Era)|util/(TimeZone|Locale))\\.getDisplay"),
     CHOICE(
             "prints a date in a choice, which uses the default time zone. Format the date first",
-            "java/text/MessageFormat\\S* \".*choice *,[^}]*\\{\\d+, *(date|time)"),
+            "java/text/MessageFormat\\S* \".*choice *,[^}]{0,200}\\{\\d+, *(date|time)"),
     DEFAULT(
             "uses a default of the machine (locale, time zone, charset or clock) that replicas do not replace."
                     + " Use a method that takes this value as an argument, or keep the output out of results",

@@ -34,8 +34,12 @@ final class ClassScan {
 
     private ClassScan() {}
 
-    /** @param risks also receives the warnings that need a confirmation */
-    static List<String> warnings(ClassNode type, ClassHierarchy classes, JarEnvironment environment, Set<String> risks)
+    /**
+     * @param risks also receives the warnings that need a confirmation
+     * @param notes receives the notes of {@link OwnCodeScan}, which are not part of the result
+     */
+    static List<String> warnings(
+            ClassNode type, ClassHierarchy classes, JarEnvironment environment, Set<String> risks, Set<String> notes)
             throws AnalyzerException {
         List<String> warnings = new ArrayList<>();
         OwnCodeScan ownCode = new OwnCodeScan(type, classes, environment);
@@ -64,7 +68,7 @@ final class ClassScan {
                 }
                 if (isOwn && frames[i] != null && instruction.getOpcode() >= 0) {
                     Stream.concat(override.stream(), ownCode.ofInstruction(method, i, frames, origins).stream())
-                            .forEach(note -> warnings.add(location + note));
+                            .forEach(note -> notes.add(location + note));
                     override = Optional.empty();
                 }
                 if (!method.name.equals("<clinit>")) {

@@ -24,6 +24,7 @@ import java.util.SortedMap;
 import java.util.TreeMap;
 import java.util.jar.JarFile;
 import java.util.regex.Pattern;
+import java.util.stream.Stream;
 import java.util.zip.ZipEntry;
 import java.util.zip.ZipFile;
 import org.objectweb.asm.ClassReader;
@@ -56,13 +57,14 @@ public final class JarScan {
         return warnings(file, FeatureLevel.NEWEST);
     }
 
-    /** Returns a warning for each finding, ordered by class, for an activation at this feature level. */
+    /** Returns a warning for each finding, for an activation at this feature level. */
     public static List<String> warnings(Path file, int level) {
         return truncate(scan(file, level, new HashSet<>()));
     }
 
     private static List<String> scan(Path file, int level, Set<String> risks) {
         SortedMap<String, List<String>> byClass = new TreeMap<>();
+        Set<String> notes = new LinkedHashSet<>();
         boolean pinned = PinnedJar.isPinned(file);
         try (JarFile jar = new JarFile(file.toFile(), false, ZipFile.OPEN_READ, Runtime.Version.parse("17"))) {
             List<String> general = new ArrayList<>(pinned ? LoadingScan.ofEntries(jar) : List.of());
@@ -96,7 +98,7 @@ public final class JarScan {
                     if (code.length > 0) {
                         pending.addAll(possibleClassNames(code));
                         List<String> found = new ArrayList<>(pinned ? LoadingScan.ofClass(jar, code) : List.of());
-                        found.addAll(ClassScan.warnings(ClassFiles.parse(code), classes, environment, risks));
+                        found.addAll(ClassScan.warnings(ClassFiles.parse(code), classes, environment, risks, notes));
                         byClass.put(name, found);
                     }
                 } catch (AnalyzerException | RuntimeException e) {
@@ -106,7 +108,9 @@ public final class JarScan {
         } catch (IOException e) {
             return List.of("cannot scan the jar, because of " + e);
         }
-        return byClass.values().stream().flatMap(List::stream).toList();
+        // These notes come last, so that the truncation does not drop a graver finding in their favor.
+        return Stream.concat(byClass.values().stream().flatMap(List::stream), notes.stream())
+                .toList();
     }
 
     private static List<String> truncate(List<String> all) {

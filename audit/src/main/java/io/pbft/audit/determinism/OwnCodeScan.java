@@ -58,7 +58,8 @@ record OwnCodeScan(ClassNode type, ClassHierarchy classes, JarEnvironment enviro
             return Optional.empty();
         } else if (dynamic.bsmArgs.length > 2
                 && dynamic.bsmArgs[1] instanceof Handle target
-                && dynamic.bsmArgs[2] instanceof Type function) {
+                && dynamic.bsmArgs[2] instanceof Type function
+                && function.getSort() == Type.METHOD) {
             call = new MethodInsnNode(Opcodes.INVOKEVIRTUAL, target.getOwner(), target.getName(), target.getDesc());
             arguments =
                     Stream.of(function.getArgumentTypes()).map(Type::toString).toList();

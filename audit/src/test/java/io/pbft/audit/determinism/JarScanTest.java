@@ -20,6 +20,12 @@ import java.util.zip.ZipOutputStream;
 import javax.tools.ToolProvider;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
+import org.objectweb.asm.ClassWriter;
+import org.objectweb.asm.Handle;
+import org.objectweb.asm.Opcodes;
+import org.objectweb.asm.Type;
+import org.objectweb.asm.tree.ClassNode;
+import org.objectweb.asm.tree.InvokeDynamicInsnNode;
 
 /** Scans jars that the JDK's compiler has built. */
 class JarScanTest {
@@ -377,6 +383,35 @@ class JarScanTest {
         assertThat(scan(Map.of("Main", IMPORTS + "class Main { void run() {" + "Math.random();\n".repeat(53) + "}}")))
                 .hasSize(51)
                 .endsWith("the scan has 3 more findings");
+    }
+
+    @Test
+    void notesDoNotPushAClockOutOfALongReport() throws IOException {
+        String code =
+                "class Main { void run(byte[] data) {" + "data.hashCode();\n".repeat(50) + "System.nanoTime(); }}";
+
+        assertThat(scan(Map.of("Main", IMPORTS + code))).anyMatch(warning -> warning.contains("reads the clock"));
+    }
+
+    @Test
+    void unusualBootstrapMethodDoesNotHideARisk() throws IOException {
+        Path classes = compile(Map.of("Main", IMPORTS + "class Main" + CLOCK));
+        Handle method = new Handle(Opcodes.H_INVOKESTATIC, "app/Main", "link", "()V", false);
+        Path jar = jar(classes, "app.Main", false, code -> {
+            ClassNode type = ClassFiles.parse(code);
+            type.methods
+                    .get(1)
+                    .instructions
+                    .insert(new InvokeDynamicInsnNode("run", "()V", method, 1, method, Type.getType(String.class)));
+            ClassWriter writer = new ClassWriter(0);
+            type.accept(writer);
+            return writer.toByteArray();
+        });
+
+        assertThat(JarScan.review(jar, 6, new PrintWriter(new StringWriter())))
+                .singleElement()
+                .asString()
+                .contains("reads the clock");
     }
 
     @Test
