@@ -13,6 +13,7 @@ import io.pbft.protocol.Era;
 import io.pbft.protocol.message.CheckpointCertificate;
 import io.pbft.protocol.message.Signed;
 import io.pbft.protocol.repair.Repair;
+import io.pbft.replica.core.Concern;
 import io.pbft.replica.journal.JournalContents;
 import io.pbft.replica.server.ReplicaFolder;
 import io.pbft.replica.server.ReplicaStatus;
@@ -23,6 +24,7 @@ import io.pbft.replica.server.disk.CommitHorizon;
 import io.pbft.replica.server.disk.RepairStore;
 import io.pbft.replica.server.files.DirectoryMarkers;
 import io.pbft.replica.server.files.RejoinMarker;
+import io.pbft.replica.server.status.DiskWatchdog;
 import io.pbft.support.CliException;
 import java.io.IOException;
 import java.io.PrintWriter;
@@ -146,7 +148,8 @@ record BackupSource(int replica, BackupFile.Header header, StateSnapshot state, 
             long seconds = secondsSince(started);
             ReplicaStatus status = LocalAdminClient.get(port, "/status", TIMEOUT, ReplicaStatus.class);
             if (!new StatusResult(id, status, "").isServing()) {
-                throw new IOException("its state is " + status.state());
+                throw new IOException(
+                        DiskWatchdog.reportedStall(status).map(Concern::text).orElse("its state is " + status.state()));
             }
             if (needed == Long.MAX_VALUE && seconds >= HORIZON_WAIT_SECONDS_MAX) {
                 throw new TimeoutException("no quorum has reported its progress");

@@ -30,6 +30,7 @@ import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.function.Consumer;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Tag;
@@ -101,31 +102,58 @@ class EmbeddedBackupTest {
 
     @Test
     void runningReplicaOfAnEarlierReleaseStillYieldsANewCheckpoint() throws IOException {
+        CommandRun run = backUpThroughProxy(response -> response.remove("horizon"));
+
+        assertThat(Json.parse(run.out()).required("upToDate").asBoolean()).isFalse();
+        assertThat(ClusterFixture.run("export", "--dir", dir, "--backup", backup))
+                .contains("early");
+    }
+
+    @Test
+    void warningNamesAStalledDisk() throws IOException {
+        // The first backup causes a checkpoint, and the votes for a later write follow it in the journal.
+        ClusterFixture.run("backup", "--dir", dir, "--id", 0, temp.resolve("first"));
+        write("late");
+        CommandRun run = backUpThroughProxy(response -> {
+            if (response.has("horizon")) {
+                response.withObjectProperty("horizon").putArray("bounds");
+            } else {
+                response.putArray("concerns")
+                        .addObject()
+                        .put("kind", "DISK_STALLED")
+                        .put("amount", 25);
+            }
+        });
+
+        assertThat(run.err()).contains("has not completed a journal write for 25 s");
+    }
+
+    /** Backs up replica 0, and edits each response of its admin endpoint. */
+    private CommandRun backUpThroughProxy(Consumer<ObjectNode> edit) throws IOException {
         Path addressFile = ReplicaFolder.of(dir, 0).admin();
         AdminEndpoint.Address real = AdminEndpoint.readAddress(addressFile);
-        HttpServer withoutHorizon = HttpServer.create(new InetSocketAddress("127.0.0.1", 0), 0);
-        withoutHorizon.createContext("/", exchange -> {
+        HttpServer proxy = HttpServer.create(new InetSocketAddress("127.0.0.1", 0), 0);
+        proxy.createContext("/", exchange -> {
             Duration timeout = Duration.ofSeconds(PbftProcess.TIMEOUT_SECONDS);
             String route = exchange.getRequestURI().getPath();
             ObjectNode response = LocalAdminClient.get(real.port(), route, timeout, ObjectNode.class);
-            response.remove("horizon");
+            edit.accept(response);
             exchange.sendResponseHeaders(200, 0);
             exchange.getResponseBody().write(response.toString().getBytes(StandardCharsets.UTF_8));
             exchange.close();
         });
-        withoutHorizon.start();
+        proxy.start();
         try {
-            int port = withoutHorizon.getAddress().getPort();
+            int port = proxy.getAddress().getPort();
             Files.writeString(
                     addressFile,
                     Json.object().put("pid", real.pid()).put("port", port).toString());
-            JsonNode report = Json.parse(ClusterFixture.run("backup", "--dir", dir, "--id", 0, "--json", backup));
-            assertThat(report.required("upToDate").asBoolean()).isFalse();
+            CommandRun run = CommandRun.of("backup", "--dir", dir, "--id", 0, "--json", backup);
+            assertThat(run.exit()).as(run.err()).isZero();
+            return run;
         } finally {
-            withoutHorizon.stop(0);
+            proxy.stop(0);
         }
-        assertThat(ClusterFixture.run("export", "--dir", dir, "--backup", backup))
-                .contains("early");
     }
 
     private void write(String word) {

@@ -51,10 +51,10 @@ final class AvailabilityChecks {
         return new Finding(
                 blocks,
                 Kind.DISK_STALLED.summary(seen.id()),
-                "It reports that "
+                "It reports that a write to its journal has been pending for "
                         + DiskWatchdog.reportedStall(Diagnosis.status(seen))
                                 .orElseThrow()
-                                .text() + ".",
+                                .amount() + " s.",
                 "Check the volume of its data directory and the kernel log (journalctl -k). The replica continues when"
                         + " the write completes, so keep the directory and do not rejoin.");
     }

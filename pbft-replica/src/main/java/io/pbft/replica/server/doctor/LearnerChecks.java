@@ -2,6 +2,7 @@ package io.pbft.replica.server.doctor;
 
 import io.pbft.protocol.Quorum;
 import io.pbft.protocol.membership.ServiceReport;
+import io.pbft.protocol.service.JarVersion;
 import io.pbft.replica.core.Concern;
 import io.pbft.replica.server.doctor.Finding.Kind;
 import io.pbft.replica.server.status.ProbeResult;
@@ -53,9 +54,12 @@ public final class LearnerChecks {
                         + " restart the replica with that option." + cancel);
     }
 
+    /** No correct report exceeds the limit, which keeps a faulty one from making the quadratic comparison slow. */
     private static <T> Stream<T> confirmed(Quorum quorum, List<List<T>> reports) {
-        List<T> all =
-                reports.stream().flatMap(report -> report.stream().distinct()).toList();
+        List<T> all = reports.stream()
+                .flatMap(
+                        report -> report.stream().limit(JarVersion.SERVICES_MAX).distinct())
+                .toList();
         return all.stream().distinct().filter(each -> Collections.frequency(all, each) >= quorum.weak());
     }
 }

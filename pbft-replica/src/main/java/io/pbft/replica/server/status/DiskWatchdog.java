@@ -40,19 +40,20 @@ public final class DiskWatchdog {
 
     public void sample() {
         long write = pendingWrite.getAsLong();
-        long count = write != 0 && write == sampledWrite ? samples + 1 : 0;
-        if (count == STALLED_SAMPLES) {
+        long before = samples;
+        // The result is published first, because the log may be on the same disk and block.
+        samples = write != 0 && write == sampledWrite ? before + 1 : 0;
+        sampledWrite = write;
+        if (samples == STALLED_SAMPLES) {
             LOG.error(
                     "replica {} cannot vote, because its disk has not completed a write to {} for {} s. Check the disk"
                             + " and the kernel log",
                     id,
                     journal,
-                    count);
-        } else if (count == 0 && samples >= STALLED_SAMPLES) {
-            LOG.info("the disk of replica {} has ended the journal write after about {} s", id, samples);
+                    samples);
+        } else if (samples == 0 && before >= STALLED_SAMPLES) {
+            LOG.info("the disk of replica {} has ended the journal write after about {} s", id, before);
         }
-        sampledWrite = write;
-        samples = count;
     }
 
     public Optional<Concern> concern() {

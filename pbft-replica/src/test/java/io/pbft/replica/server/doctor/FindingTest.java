@@ -510,6 +510,25 @@ class FindingTest {
                 .containsExactly("DISK_STALLED", "DISK_STALLED", "NO_QUORUM");
     }
 
+    @Test
+    void falseIdCannotBlameTheDiskOfADifferentReplica() {
+        says(3, "'id':0,'state':'NORMAL','concerns':[{'kind':'DISK_STALLED','replica':0,'amount':25}]");
+
+        assertThat(health().findings())
+                .filteredOn(finding -> finding.code().equals("DISK_STALLED"))
+                .singleElement()
+                .satisfies(finding -> assertThat(finding.what() + finding.how()).doesNotContain("eplica 0"));
+    }
+
+    @Test
+    void onlyAsManyRelayedJarsAreComparedAsAClusterCanHave() throws IOException {
+        each(4, id -> says(id, "'state':'NORMAL','concerns':[{'kind':'AWAITED','replica':4,'amount':0}]"));
+        relaysHalt(0, IntStream.range(0, 1000).mapToObj(i -> "s" + i).toArray(String[]::new));
+        relaysHalt(1, "s" + (JarVersion.SERVICES_MAX - 1), "s" + JarVersion.SERVICES_MAX);
+
+        assertThat(health().findings().get(0).how()).containsOnlyOnce("It lacks");
+    }
+
     private void relaysHalt(int id, String... services) throws IOException {
         ObjectMapper json = new ObjectMapper();
         ObjectNode report = json.valueToTree(seen.get(id).news());
