@@ -4,11 +4,14 @@ import io.netty.channel.Channel;
 import io.netty.channel.ChannelFuture;
 import io.netty.channel.ChannelHandlerContext;
 import java.net.InetSocketAddress;
-import java.util.Collections;
+import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.HashMap;
 import java.util.HashSet;
+import java.util.List;
 import java.util.Map;
+import java.util.PriorityQueue;
+import java.util.Queue;
 import java.util.Set;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -101,14 +104,26 @@ public final class BufferLimit {
         }
         account.bytes += bytes;
         totalBytes += bytes;
+        if (totalBytes > bytesMax) {
+            // Closing a connection can change other accounts, so select all of them first.
+            removeUntilTotalFits().forEach(removed -> removed.close.run());
+        }
+    }
+
+    /** Groups the connections only once, because one large response can displace thousands of them. */
+    private List<Account> removeUntilTotalFits() {
+        Map<Object, Usage> usageByOwner = new HashMap<>();
+        for (Account open : accounts) {
+            Usage usage = usageByOwner.computeIfAbsent(open.owner, owner -> new Usage());
+            usage.bytes += open.bytes;
+            usage.fullestFirst.add(open);
+        }
+        Queue<Usage> owners = new PriorityQueue<>(Comparator.comparingLong(usage -> -usage.bytes));
+        owners.addAll(usageByOwner.values());
+        List<Account> removed = new ArrayList<>();
         while (totalBytes > bytesMax) {
-            Map<Object, Long> totals = new HashMap<>();
-            accounts.forEach(open -> totals.merge(open.owner, open.bytes, Long::sum));
-            Account largest = Collections.max(
-                    accounts,
-                    Comparator.<Account>comparingLong(open -> totals.getOrDefault(open.owner, 0L))
-                            .thenComparingLong(open -> open.bytes));
-            remove(largest);
+            Usage usage = owners.remove();
+            Account largest = usage.fullestFirst.remove();
             LOG.warn(
                     "Closing the connection from {} because it occupies {} bytes, the connections of {} occupy {},"
                             + " and all connections together may occupy only {}. The client reads too slowly or has"
@@ -116,10 +131,20 @@ public final class BufferLimit {
                     largest.channel.remoteAddress(),
                     largest.bytes,
                     largest.owner,
-                    totals.get(largest.owner),
+                    usage.bytes,
                     bytesMax);
-            largest.close.run();
+            remove(largest);
+            removed.add(largest);
+            usage.bytes -= largest.bytes;
+            owners.add(usage);
         }
+        return removed;
+    }
+
+    /** The connections of one owner. */
+    private static final class Usage {
+        final Queue<Account> fullestFirst = new PriorityQueue<>(Comparator.comparingLong(open -> -open.bytes));
+        long bytes;
     }
 
     /** The buffered bytes of one connection. */

@@ -148,7 +148,7 @@ final class Dialer {
             return;
         }
         InetSocketAddress resolved = candidates.next();
-        if (connectedAddresses.leadsToOtherReplica(peer, resolved)) {
+        if (connectedAddresses.shouldSkipAttempt(peer, resolved)) {
             dialNext(candidates, Incident.REFUSED_KEY, earlierCauses + "a different replica listens at " + resolved);
             return;
         }
@@ -238,7 +238,7 @@ final class Dialer {
                 + alert + "). "
                 + (alert.equals(TlsHandler.UNKNOWN_KEY_ALERT)
                         ? "Check that the key is registered in this cluster"
-                        : "Check that the security providers and jdk.tls properties of both JVMs allow" + " Ed25519"));
+                        : "Check that the security providers and jdk.tls properties of both JVMs allow Ed25519"));
     }
 
     private void onConnected(Channel channel) {

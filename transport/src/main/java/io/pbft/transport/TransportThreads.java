@@ -29,7 +29,7 @@ public final class TransportThreads implements AutoCloseable {
     private final ThreadPoolExecutor handshakeExecutor;
 
     private final DialLimiter dialLimiter = new DialLimiter();
-    private final ConnectedAddresses connectedAddresses = new ConnectedAddresses();
+    private final ConnectedAddresses connectedAddresses = new ConnectedAddresses(System::nanoTime);
     private final ClientReplyGroups replyGroups = new ClientReplyGroups();
 
     /**

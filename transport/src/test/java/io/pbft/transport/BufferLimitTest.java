@@ -7,6 +7,7 @@ import java.net.InetSocketAddress;
 import java.net.SocketAddress;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.concurrent.atomic.AtomicInteger;
 import org.junit.jupiter.api.Test;
 
 class BufferLimitTest {
@@ -55,6 +56,37 @@ class BufferLimitTest {
                 .add(40);
 
         assertThat(closed).containsExactly("many");
+    }
+
+    /** A large response can displace thousands of small connections, while all event loops wait for the lock. */
+    @Test
+    void closingManyConnectionsGroupsThemOnlyOnce() {
+        AtomicInteger lookups = new AtomicInteger();
+        Object owner = new Object() {
+            @Override
+            public int hashCode() {
+                lookups.incrementAndGet();
+                return 0;
+            }
+
+            @Override
+            public boolean equals(Object other) {
+                return this == other;
+            }
+
+            @Override
+            public String toString() {
+                return "faulty";
+            }
+        };
+        for (int i = 0; i < 100; i++) {
+            limit.openAccount(new EmbeddedChannel(), owner, () -> closed.add("small"))
+                    .add(1);
+        }
+        open("correct", "correct").add(40);
+
+        assertThat(closed).hasSize(40).containsOnly("small");
+        assertThat(lookups).hasValueLessThanOrEqualTo(200);
     }
 
     private BufferLimit.Account open(String key, String name) {
