@@ -194,6 +194,21 @@ class AttackTest {
         assertThat(run.highestView()).as("%s", run).isZero();
     }
 
+    /** The second change arrives after more than four request timeouts without any request. */
+    @Test
+    void jarChangeInAnIdleClusterDoesNotReplaceACorrectPrimary() {
+        AttackRun run = run("replica=1,status=3,interval=10000,jar-changes=9000,disk=3000", Topology.LAN, 20);
+        assertThat(run.maxMillis()).as("a write waits for the checkpoint").isGreaterThan(1_000);
+        assertThat(run.highestView()).as("%s", run).isZero();
+    }
+
+    @Test
+    void jarChangeDoesNotReplaceACorrectPrimaryIfAllDisksAreVerySlow() {
+        AttackRun run = run("replica=1,status=3,jar-changes=1000,disk=6000", Topology.LAN, 5);
+        assertThat(run.maxMillis()).as("a write waits for the checkpoint").isGreaterThan(5_000);
+        assertThat(run.highestView()).as("%s", run).isZero();
+    }
+
     @Test
     void searchUsesThePlansInTheTableOfExcuses() throws IOException {
         String spec = Files.readString(Path.of("../spec/timing.md"));

@@ -211,6 +211,11 @@ public final class Checkpoints {
         stableAwaitingSnapshot = null;
     }
 
+    /** Returns whether a local checkpoint is not durable yet. */
+    public boolean isWritingSnapshot() {
+        return execution.isWritingSnapshot();
+    }
+
     /** Returns whether this replica has signed an unstable checkpoint, and lacks a matching vote of {@code peer}. */
     public boolean lacksMatchingVote(int peer, long seq) {
         Signed<Checkpoint> own = votes.votesOf(state.self, seq);

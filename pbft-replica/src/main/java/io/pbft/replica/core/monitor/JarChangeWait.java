@@ -77,6 +77,10 @@ final class JarChangeWait {
         return isExcused;
     }
 
+    boolean isWaitingForOwnDisk() {
+        return state.jarBarrier.isWaiting() && checkpoints.isWritingSnapshot();
+    }
+
     /**
      * Returns whether the primary may still be writing the last awaited checkpoint while requests are waiting. The
      * backups can make that checkpoint stable without the primary, which ends their own wait. The primary cannot

@@ -56,6 +56,9 @@ public final class PrimaryMonitor {
     /** The last tick at which this replica was not waiting for the primary. */
     private long idleSinceTick;
 
+    /** The last tick without pending work, or in which a jar change waited for this replica's own disk. */
+    private long checkpointWaitStartTick;
+
     /** The number of ticks in this view without pending work. */
     private long idleTicks;
 
@@ -116,6 +119,7 @@ public final class PrimaryMonitor {
         }
         if (!hasPendingWork()) {
             idleSinceTick = state.currentTick();
+            checkpointWaitStartTick = state.currentTick();
             // A view that ends without executing anything counts as failed, which doubles the timeouts. But an idle
             // cluster executes nothing, and its primaries may still resign, for example for the preferred primary. The
             // timeouts would keep growing, and a real failure would be detected late. A view that has been idle for a
@@ -125,6 +129,9 @@ public final class PrimaryMonitor {
             }
             return null;
         }
+        if (slowPrimary.jarWait.isWaitingForOwnDisk()) {
+            checkpointWaitStartTick = state.currentTick();
+        }
         if (awaitsCheckpoint()) {
             idleSinceTick = state.currentTick();
         }
@@ -133,13 +140,14 @@ public final class PrimaryMonitor {
 
     /**
      * Returns whether a full log or the change of a jar waits for a checkpoint. No primary can make progress meanwhile
-     * (rule: slow links).
+     * (rule: slow links). The limit on this wait counts neither idle time nor this replica's own write before a jar
+     * change, because the primary causes neither.
      */
     private boolean awaitsCheckpoint() {
         boolean isLogFull = state.log.logSize().isFull(0)
                 && state.lastExecuted() >= state.config.checkpointFrom(state.lowWaterMark() + 1);
         return (isLogFull || slowPrimary.jarWait.isExcused())
-                && state.currentTick() - state.progress.lastProgressTick()
+                && state.currentTick() - Math.max(checkpointWaitStartTick, state.progress.lastProgressTick())
                         < LAGGING_TIMEOUT_FACTOR
                                 * state.progress.backoffTimeoutTicks(state.parameters.requestTimeoutMillis());
     }
