@@ -22,6 +22,7 @@ import io.pbft.replica.core.Input;
 import io.pbft.replica.core.Recovered;
 import io.pbft.replica.core.execution.Execution;
 import io.pbft.replica.core.execution.Replies;
+import io.pbft.replica.core.replicated.Registry;
 import io.pbft.replica.core.replicated.RepairRules;
 import io.pbft.replica.core.state.ReplicaState;
 import io.pbft.replica.journal.JournalRecovery;
@@ -40,6 +41,7 @@ import java.util.function.Predicate;
  */
 public final class ReplayDriver {
     private final StateStore store;
+    private final Registry registry;
     private final ReplicaState state;
     private final Execution execution;
     private final ActiveSettings settings;
@@ -72,8 +74,9 @@ public final class ReplayDriver {
                 List.of());
         Recovered recovered = JournalRecovery.atEraBoundary(config, store, false);
         this.store = store;
-        this.state = new ReplicaState(config, recovered);
-        this.execution = new Execution(state, new Replies(state));
+        this.registry = new Registry(config);
+        this.state = new ReplicaState(config, recovered, registry);
+        this.execution = new Execution(state, registry, new Replies(state));
         this.settings = new ActiveSettings(store, genesis.clusterId(), era.era().genesisJars());
         this.operationRunner = new OperationRunner(stateMachine, store, settings, failure -> onFailure.accept(failure));
         execution.resetToCheckpoint(recovered.stateSeq(), recovered.stateRoot(), recovered.system());
@@ -86,8 +89,8 @@ public final class ReplayDriver {
         details.clear();
         if (tracksDetails) {
             batch.requests().stream()
-                    .flatMap(request ->
-                            state.registry.registration(request.statement().client()).stream())
+                    .flatMap(
+                            request -> registry.registration(request.statement().client()).stream())
                     .forEach(caller -> callers.put(caller.id(), caller));
         }
         execution.replayNextBatch(digest, batch, effects);

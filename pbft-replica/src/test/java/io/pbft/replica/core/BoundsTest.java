@@ -22,7 +22,6 @@ import io.pbft.protocol.message.client.ReplyFetch;
 import io.pbft.protocol.message.client.Request;
 import io.pbft.replica.core.execution.Replies;
 import io.pbft.replica.core.ordering.RedundantRequestMeter;
-import io.pbft.replica.core.state.ReplicaState;
 import io.pbft.replica.core.state.ResponseQuota;
 import io.pbft.replica.core.state.Slot;
 import io.pbft.replica.core.state.VoteTable;
@@ -119,7 +118,8 @@ class BoundsTest {
     @Test
     @DisplayName("One vote is stored per sender and view, and only for the sender's highest views")
     void votesForManyViewsEvictOnlyTheSameSendersVotes() {
-        Slot slot = new ReplicaState(world.config(0), Recovered.nothing()).log.getOrCreateSlot(1);
+        Slot slot =
+                CoreHarness.newState(world.config(0), Recovered.nothing()).log.getOrCreateSlot(1);
         VoteTable<Prepare> votes = slot.prepares;
         assertThat(slot.addPrepare(world.prepare(1, 0, 1, batch))).isNull();
         for (int view = 0; view < 1_000; view++) {

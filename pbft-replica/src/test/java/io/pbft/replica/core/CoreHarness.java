@@ -45,8 +45,10 @@ import io.pbft.protocol.validation.VerifierContext;
 import io.pbft.protocol.validation.VerifierResult;
 import io.pbft.replica.core.engine.Learner;
 import io.pbft.replica.core.engine.Replica;
+import io.pbft.replica.core.replicated.Registry;
 import io.pbft.replica.core.replicated.StoredSettings;
 import io.pbft.replica.core.state.LogSize;
+import io.pbft.replica.core.state.ReplicaState;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.Deque;
@@ -287,6 +289,11 @@ public final class CoreHarness {
             nodes.add(new Node(i));
         }
         tick(1);
+    }
+
+    /** Creates the state of a replica for a test of a single component. */
+    public static ReplicaState newState(Config config, Recovered recovered) {
+        return new ReplicaState(config, recovered, new Registry(config));
     }
 
     public Config config(int id) {

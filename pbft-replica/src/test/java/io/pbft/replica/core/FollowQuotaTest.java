@@ -10,6 +10,7 @@ import io.pbft.protocol.Quorum;
 import io.pbft.protocol.message.client.Events;
 import io.pbft.protocol.message.client.FollowRequest;
 import io.pbft.replica.core.execution.EventSubscriptions;
+import io.pbft.replica.core.replicated.Registry;
 import io.pbft.replica.core.state.ReplicaState;
 import io.pbft.replica.core.state.ResponseQuota;
 import java.util.Collections;
@@ -24,8 +25,8 @@ class FollowQuotaTest {
     private static final long ONE_TURN = EventSubscriptions.SCAN_BYTES_MAX + 110_000;
 
     private final ReplicaState state =
-            new ReplicaState(new Config(0, new Quorum(4), 2, ProtocolParameters.NEW_CLUSTER), Recovered.nothing());
-    private final EventSubscriptions followers = new EventSubscriptions(state);
+            CoreHarness.newState(new Config(0, new Quorum(4), 2, ProtocolParameters.NEW_CLUSTER), Recovered.nothing());
+    private final EventSubscriptions followers = new EventSubscriptions(state, (Registry) state.registry);
 
     FollowQuotaTest() {
         state.eventLog.setRetention(16 << 20, 1);

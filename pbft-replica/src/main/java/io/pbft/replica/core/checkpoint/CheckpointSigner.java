@@ -52,7 +52,7 @@ public final class CheckpointSigner {
                     root,
                     state.self,
                     state.config.era().number(),
-                    state.registry.reconfiguration().boundaryAt(seq),
+                    state.registry.boundaryAt(seq),
                     execution.ledger().headAt(seq));
             state.recordCheckpointSigned(checkpoint);
             out.add(new Effect.JournalAndSend(new Promise.SendCheckpoint(checkpoint)));

@@ -70,7 +70,7 @@ public final class EraBoundary {
      * member of the next era stays in this era to serve peers that have not reached the boundary.
      */
     void endEraIfReached(Effects out) {
-        Plan.Approved next = state.registry.reconfiguration().nextPlan();
+        Plan.Approved next = state.registry.nextPlan();
         if (next == null
                 || !state.stableCheckpoint().isEraBoundary()
                 || state.lastExecuted() != state.lowWaterMark()
@@ -86,7 +86,7 @@ public final class EraBoundary {
             // The CHECKPOINTs in the proof cover the plan but not the signatures that approved it, so a faulty peer can
             // remove or replace those signatures. Clients verify them, and could not follow a stored proof without them
             // into the next era. Prefer the approvals in the local state if it has the same plan.
-            Plan.Approved own = state.registry.reconfiguration().nextPlan();
+            Plan.Approved own = state.registry.nextPlan();
             endEra(own != null && own.plan().equals(proof.plan().plan()) ? new Link(own, proof.border()) : proof, out);
         } else {
             state.countIgnored(IgnoreReason.LINK_NOT_NEXT_ERA);

@@ -197,7 +197,7 @@ final class CatchUp {
             // those checkpoints cannot become stable anyway until the states agree.
             return checkpoints.awaited.divergenceCheckpointSeq();
         }
-        long toCopy = state.registry.reconfiguration().awaitedCheckpoint(state.lastExecuted(), state.lowWaterMark());
+        long toCopy = state.registry.awaitedCheckpoint(state.lastExecuted(), state.lowWaterMark());
         return Math.max(
                 Math.max(abstainsUpToSeq, toCopy),
                 Math.max(

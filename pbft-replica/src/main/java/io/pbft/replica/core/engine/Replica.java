@@ -62,6 +62,7 @@ import io.pbft.replica.core.ordering.RedundantRequestMeter;
 import io.pbft.replica.core.ordering.RequestForwarder;
 import io.pbft.replica.core.ordering.SpreadWaiter;
 import io.pbft.replica.core.outcome.OutcomeConfirmer;
+import io.pbft.replica.core.replicated.Registry;
 import io.pbft.replica.core.state.ClockEstimator;
 import io.pbft.replica.core.state.Invariants;
 import io.pbft.replica.core.state.PeerProgress;
@@ -125,10 +126,11 @@ public final class Replica implements Core {
     private boolean inBurst;
 
     public Replica(Config config, Recovered recovered) {
-        state = new ReplicaState(config, recovered);
+        Registry registry = new Registry(config);
+        state = new ReplicaState(config, recovered, registry);
         PeerProgress peers = new PeerProgress(state);
         replies = new Replies(state);
-        execution = new Execution(state, replies);
+        execution = new Execution(state, registry, replies);
         checkpoints = new Checkpoints(state, execution);
         confirmer = new OutcomeConfirmer(state, checkpoints, recovered);
         SlowPrimaryDetector slowPrimaryDetector = new SlowPrimaryDetector(state, peers, checkpoints);
@@ -153,8 +155,8 @@ public final class Replica implements Core {
         proposer = new Proposer(state, agreement, clockEstimator, idleCheckpoints, pendingPrePrepares);
         spreadWaiter = new SpreadWaiter(state, this::onRequest);
         outlineAssembler = new OutlineAssembler(state, agreement, equivocationDetector);
-        readHandler = new ReadHandler(state, execution);
-        subscriptions = new EventSubscriptions(state);
+        readHandler = new ReadHandler(state, registry, execution);
+        subscriptions = new EventSubscriptions(state, registry);
         PreferredPrimary preferredPrimary = new PreferredPrimary(state, complaints, slowPrimaryDetector);
         viewChanger = new ViewChanger(
                 state,
@@ -516,7 +518,7 @@ public final class Replica implements Core {
                     .ifPresent(at -> concerns.add(new Concern(Concern.Kind.REPLIES_HELD, state.self, at.seq())));
         }
         concerns.addAll(execution.repairAnnouncements().concerns());
-        concerns.addAll(state.registry.reconfiguration().unreadyLearnerConcerns());
+        concerns.addAll(state.registry.unreadyLearnerConcerns());
         return new ReplicaReport(
                 state.self,
                 state.status(),

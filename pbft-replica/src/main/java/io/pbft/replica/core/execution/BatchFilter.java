@@ -9,6 +9,7 @@ import io.pbft.protocol.message.client.Request;
 import io.pbft.replica.core.Effect;
 import io.pbft.replica.core.IgnoreReason;
 import io.pbft.replica.core.replicated.ClientTable;
+import io.pbft.replica.core.replicated.Registry;
 import io.pbft.replica.core.state.ReplicaState;
 import java.util.ArrayList;
 import java.util.List;
@@ -34,6 +35,7 @@ final class BatchFilter {
     private static final int OPERATION_BYTES = 89;
 
     private final ReplicaState state;
+    private final Registry registry;
     private final Batch ordered;
     private final long timeMillis;
     private final boolean isActive;
@@ -41,12 +43,12 @@ final class BatchFilter {
     private final List<PublicKey> keys = new ArrayList<>();
     private final List<ClientTable.PlannedOperation> rejections = new ArrayList<>();
 
-    BatchFilter(ReplicaState state, Batch ordered, long timeMillis) {
+    BatchFilter(ReplicaState state, Registry registry, Batch ordered, long timeMillis) {
         this.state = state;
+        this.registry = registry;
         this.ordered = ordered;
         this.timeMillis = timeMillis;
-        this.isActive =
-                state.parameters.hasLedger() && state.registry.ledgerBudgets().isActive();
+        this.isActive = state.parameters.hasLedger() && registry.ledgerBudgets().isActive();
     }
 
     /**
@@ -67,12 +69,12 @@ final class BatchFilter {
             rejections.addAll(rejected);
             return false;
         }
-        if (state.registry.isLedgerBudgetExhausted(request.client(), timeMillis)) {
+        if (registry.isLedgerBudgetExhausted(request.client(), timeMillis)) {
             state.countIgnored(IgnoreReason.REQUEST_LEDGER_BUDGET_EXHAUSTED);
             return false;
         }
         PublicKey key = ordered.keys().get(index);
-        state.registry.ledgerBudgets().charge(request.client(), key, chargedBytes(request), timeMillis);
+        registry.ledgerBudgets().charge(request.client(), key, chargedBytes(request), timeMillis);
         requests.add(ordered.requests().get(index));
         keys.add(key);
         return true;

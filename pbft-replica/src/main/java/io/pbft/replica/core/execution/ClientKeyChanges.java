@@ -4,6 +4,7 @@ import io.pbft.crypto.PublicKey;
 import io.pbft.protocol.Rights;
 import io.pbft.replica.core.Effect;
 import io.pbft.replica.core.Effects;
+import io.pbft.replica.core.replicated.Registry;
 import io.pbft.replica.core.state.ReplicaState;
 import java.util.List;
 import java.util.Map;
@@ -14,22 +15,24 @@ import java.util.Map;
  */
 final class ClientKeyChanges {
     private final ReplicaState state;
+    private final Registry registry;
 
     /** Whether the verifier and the transport need an updated set of client keys. */
     private boolean hasUnpublishedChanges = true;
 
-    ClientKeyChanges(ReplicaState state) {
+    ClientKeyChanges(ReplicaState state, Registry registry) {
         this.state = state;
+        this.registry = registry;
     }
 
     /** Publishes the keys if they have changed since the last call. */
     void publishIfChanged(Effects out) {
-        if (hasUnpublishedChanges && state.registry.hasAdministrators()) {
-            Map<Integer, PublicKey> keys = state.registry.activeKeys();
+        if (hasUnpublishedChanges && registry.hasAdministrators()) {
+            Map<Integer, PublicKey> keys = registry.activeKeys();
             List<Integer> observers = keys.keySet().stream()
-                    .filter(client -> state.registry.permissions(client).equals(Rights.OBSERVER))
+                    .filter(client -> registry.permissions(client).equals(Rights.OBSERVER))
                     .toList();
-            out.add(new Effect.PublishClientKeys(keys, state.registry.adminKeySuccessions(), observers));
+            out.add(new Effect.PublishClientKeys(keys, registry.adminKeySuccessions(), observers));
         }
         hasUnpublishedChanges = false;
     }
@@ -41,7 +44,7 @@ final class ClientKeyChanges {
     void onClientChanged(int client) {
         hasUnpublishedChanges = true;
         state.queue.removeClient(client);
-        if (!state.registry.maySendRequests(client)) {
+        if (!registry.maySendRequests(client)) {
             state.clientTable.evictClient(client);
         }
     }
@@ -52,7 +55,7 @@ final class ClientKeyChanges {
      * replies would fail if the session were gone.
      */
     void onLearnersChanged(Map<Integer, PublicKey> before) {
-        dropRequestsOfChangedKeys(before, state.registry.learnerKeys());
+        dropRequestsOfChangedKeys(before, registry.learnerKeys());
     }
 
     /** Handles any change of a registration, because the observer permission can change although the key does not. */
@@ -62,10 +65,10 @@ final class ClientKeyChanges {
 
     /** Handles key changes that arrived with an installed state. */
     void onRegistryReplaced(Map<Integer, PublicKey> before) {
-        dropRequestsOfChangedKeys(before, state.registry.activeKeys());
+        dropRequestsOfChangedKeys(before, registry.activeKeys());
         // The observers may have changed although no key has.
-        hasUnpublishedChanges |= state.parameters.hasLedger()
-                || !state.registry.adminKeySuccessions().isEmpty();
+        hasUnpublishedChanges |=
+                state.parameters.hasLedger() || !registry.adminKeySuccessions().isEmpty();
     }
 
     private void dropRequestsOfChangedKeys(Map<Integer, PublicKey> before, Map<Integer, PublicKey> after) {

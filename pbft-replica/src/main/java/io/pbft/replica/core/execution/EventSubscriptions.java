@@ -18,6 +18,7 @@ import io.pbft.protocol.service.Service;
 import io.pbft.replica.core.Effect;
 import io.pbft.replica.core.Effects;
 import io.pbft.replica.core.IgnoreReason;
+import io.pbft.replica.core.replicated.Registry;
 import io.pbft.replica.core.state.ReplicaState;
 import io.pbft.replica.core.state.ResponseQuota;
 import java.util.ArrayDeque;
@@ -97,6 +98,7 @@ public final class EventSubscriptions {
     }
 
     private final ReplicaState state;
+    private final Registry registry;
     private final ResponseQuota clientQuota;
     private final ResponseQuota sharedQuota;
 
@@ -113,8 +115,9 @@ public final class EventSubscriptions {
     /** The last executed sequence number when all waiting requests were last queued. */
     private long lastRequeueSeq;
 
-    public EventSubscriptions(ReplicaState state) {
+    public EventSubscriptions(ReplicaState state, Registry registry) {
         this.state = state;
+        this.registry = registry;
         this.clientQuota = new ResponseQuota(state);
         this.sharedQuota = new ResponseQuota(state, SHARED_QUOTA_SCALE);
     }
@@ -132,7 +135,7 @@ public final class EventSubscriptions {
             return;
         }
         if (subscribe.upToDate()
-                && (state.mayEraHaveEnded() || !state.registry.reconfiguration().mayReadFromEra(subscribe.era()))) {
+                && (state.mayEraHaveEnded() || !registry.reconfiguration().mayReadFromEra(subscribe.era()))) {
             // The client treats responses from a quorum of its configured members as proof that it has missed no event.
             // That is false if those members are no longer current, because a later era can commit batches without
             // them.
@@ -254,14 +257,14 @@ public final class EventSubscriptions {
     private void respondIfReady(Client client, PendingRequest pending, Effects out) {
         charge(client.id, CHECK_COST);
         Events reply;
-        if (state.registry.maySendRequests(client.id)) {
+        if (registry.maySendRequests(client.id)) {
             reply = buildResponse(client.id, pending);
             if (reply == null) {
                 return;
             }
         } else {
             // Only a revocation is final. A client that is unknown here may be registered by a later batch.
-            reply = state.registry.isRevoked(client.id)
+            reply = registry.isRevoked(client.id)
                     ? new Events(pending.request, Availability.REFUSED, Place.endOf(state.lastExecuted()))
                     : null;
         }
@@ -287,7 +290,7 @@ public final class EventSubscriptions {
             return isDue ? new Events(subscribe, Availability.KEPT, executed) : null;
         }
         // Permissions apply to a service's own keys, but the events of a named service carry its prefix.
-        Rights rights = state.registry.permissions(client);
+        Rights rights = registry.permissions(client);
         if (!rights.cover(subscribe.prefix()) && !rights.cover(Service.withoutPrefix(subscribe.prefix()))) {
             return new Events(subscribe, Availability.REFUSED, executed);
         }
@@ -312,7 +315,7 @@ public final class EventSubscriptions {
      * refused to every client under a grant.
      */
     private boolean isWithinGrant(int client, FollowRequest subscribe) {
-        GrantedClients granted = state.registry.ownership().granted();
+        GrantedClients granted = registry.ownership().granted();
         return subscribe.matches(Bytes.wrap(new byte[] {Service.NAMED}))
                 ? !granted.contains(client)
                 : granted.mayUse(client, subscribe.prefix());

@@ -25,6 +25,7 @@ import io.pbft.replica.core.ReplyTree;
 import io.pbft.replica.core.ResultBudget;
 import io.pbft.replica.core.replicated.AdminOutcome;
 import io.pbft.replica.core.replicated.ClientTable;
+import io.pbft.replica.core.replicated.Registry;
 import io.pbft.replica.core.replicated.StoredSettings;
 import io.pbft.replica.core.replicated.SystemEntry;
 import io.pbft.replica.core.state.DivergenceRecovery;
@@ -67,6 +68,7 @@ public final class Execution {
             List<ClientTable.PlannedOperation> operations) {}
 
     private final ReplicaState state;
+    private final Registry registry;
     private final Replies replies;
     private final ClientKeyChanges keyChanges;
     private @Nullable RunningBatch runningBatch;
@@ -90,10 +92,12 @@ public final class Execution {
     private final LedgerCommitment ledger;
     private final RepairExecutor repairs;
 
-    public Execution(ReplicaState state, Replies replies) {
+    /** @param registry the registry that {@code state} reads */
+    public Execution(ReplicaState state, Registry registry, Replies replies) {
         this.state = state;
+        this.registry = registry;
         this.replies = replies;
-        this.keyChanges = new ClientKeyChanges(state);
+        this.keyChanges = new ClientKeyChanges(state, registry);
         this.deferral = new BatchDeferral(state);
         this.throttle = new WriteThrottle(state);
         this.ledger = new LedgerCommitment(state);
@@ -144,7 +148,7 @@ public final class Execution {
     /** Starts the next batch if it is committed and available, and no batch or state transfer is running. */
     public void executeNextBatch(Effects out) {
         keyChanges.publishIfChanged(out);
-        if (state.registry.pollActivated(state.lastExecuted())) {
+        if (registry.pollActivated(state.lastExecuted())) {
             state.reportEvent(
                     out,
                     CoreEvent.ADMINISTRATORS_BEGAN,
@@ -191,7 +195,7 @@ public final class Execution {
 
     /** Starts the last sequence number of a repair, which records it. Returns false if its signers lack the authority. */
     public boolean tryRecordRepair(ApprovedRepair approved, Effects out) {
-        if (!state.registry.isApproved(approved)) {
+        if (!registry.isApproved(approved)) {
             return false;
         }
         out.add(new Effect.SuspendService(approved.repair().service()));
@@ -206,18 +210,18 @@ public final class Execution {
         long timeMillis = Math.max(state.agreedTimeMillis(), batch.timeMillis());
         ExecutionParameters activeParameters = ExecutionParameters.activeAt(state.config.terms(), seq);
         state.clientTable.setParameters(
-                state.registry.isActiveAt(seq)
-                        ? activeParameters.withClientCount(state.registry.activeClientCount())
+                registry.isActiveAt(seq)
+                        ? activeParameters.withClientCount(registry.activeClientCount())
                         : activeParameters);
         state.eventLog.setRetention(activeParameters.eventBytesMax(), seq);
-        BatchFilter filter = new BatchFilter(state, batch, timeMillis);
+        BatchFilter filter = new BatchFilter(state, registry, batch, timeMillis);
         List<Request> requests = new ArrayList<>(batch.requests().size());
         List<ClientTable.PlannedOperation> planned = new ArrayList<>();
         TreeSet<Integer> clients = new TreeSet<>();
         deferral.onBatchStarted();
         for (int i = 0; i < batch.requests().size(); i++) {
             Request request = batch.requests().get(i).statement();
-            if (!state.registry.isSignedWithCurrentKey(seq, batch, i)) {
+            if (!registry.isSignedWithCurrentKey(seq, batch, i)) {
                 // The request gets no reply, consumes no request number, opens no session and is not progress.
                 state.countIgnored(IgnoreReason.ORDERED_REQUEST_KEY_NOT_CURRENT);
                 continue;
@@ -249,8 +253,8 @@ public final class Execution {
                 recordedDigest,
                 planCalls(seq, planned, !clients.isEmpty()),
                 state.clientTable.resultBudget(clients),
-                state.registry.revokedClients(),
-                state.registry.ownership(),
+                registry.revokedClients(),
+                registry.ownership(),
                 digest,
                 state.outcomes.head().digest(),
                 state.outcomes.remainingBytes(),
@@ -264,8 +268,7 @@ public final class Execution {
         // runs without its quota. They wait for a batch with an admitted request. Any other batch may count as a null
         // request, which must not change the state, because the ledger does not record it.
         if (hasRequests) {
-            state.registry
-                    .drainQuotaChanges()
+            registry.drainQuotaChanges()
                     .forEach(change -> calls.add(new Effect.OperationCall(Administrators.FIRST_ID, change)));
         }
         quotaCallCount = calls.size();
@@ -276,8 +279,7 @@ public final class Execution {
             Bytes call = operation.rejection() == null ? stateMachineCall(seq, operation) : null;
             if (call != null) {
                 runByStateMachine.set(position);
-                calls.add(
-                        new Effect.OperationCall(request.client(), call, state.registry.permissions(request.client())));
+                calls.add(new Effect.OperationCall(request.client(), call, registry.permissions(request.client())));
             }
         }
         return calls;
@@ -290,8 +292,7 @@ public final class Execution {
     /** Returns the operation that the application executes, or null if the registry executes it. */
     private @Nullable Bytes stateMachineCall(long seq, ClientTable.PlannedOperation planned) {
         return isAdminRequest(planned.request())
-                ? state.registry
-                        .admitToStateMachine(seq, planned.operation(), state.agreedTimeMillis())
+                ? registry.admitToStateMachine(seq, planned.operation(), state.agreedTimeMillis())
                         .orElse(null)
                 : planned.operation();
     }
@@ -385,7 +386,7 @@ public final class Execution {
         }
         InvariantViolation.check(
                 next == results.size(), "the number of results differs from the number of executed operations");
-        state.registry.setFeatureLevel(executed.featureLevel());
+        registry.setFeatureLevel(executed.featureLevel());
         // The registry's operations run last. The driver has checked the other results against the result budget as it
         // was at the start of the batch. If an administrative result were cached first, it could take space that the
         // driver had already given to one of them, and caching that result would then exceed the budget.
@@ -475,7 +476,7 @@ public final class Execution {
     }
 
     private void takeSnapshot(long seq, Map<Bytes, Optional<Bytes>> changes, Effects out) {
-        state.registry.drainChanges(seq, changes);
+        registry.drainChanges(seq, changes);
         state.eventLog.drainChanges(changes);
         state.outcomes.storeHead(changes);
         if (state.parameters.hasLedger()) {
@@ -490,7 +491,7 @@ public final class Execution {
     private ClientTable.CachedReply executeAdminOperation(long seq, ClientTable.PlannedOperation planned) {
         int client = planned.request().client();
         ResultBudget budget = state.clientTable.resultBudget(Collections.singleton(client));
-        Map<Integer, PublicKey> learners = state.registry.learnerKeys();
+        Map<Integer, PublicKey> learners = registry.learnerKeys();
         // A faulty client can fill the pool that all clients share for their cached results. A full page of a listing
         // would then be rejected, and administrators could not look up the client to revoke it. In that case, shrink
         // the page to the share that is guaranteed to each client.
@@ -498,12 +499,12 @@ public final class Execution {
         long pageBytes = hasCapacity
                 ? AdminResult.RegistrationPage.BYTES_MAX
                 : budget.shareBytes() - REGISTRATION_PAGE_HEADER_BYTES;
-        long configuration = state.registry.configurationNumber();
-        AdminOutcome executed = state.registry.executeAdminOperation(
-                seq, client, planned.operation(), state.agreedTimeMillis(), pageBytes);
+        long configuration = registry.configurationNumber();
+        AdminOutcome executed =
+                registry.executeAdminOperation(seq, client, planned.operation(), state.agreedTimeMillis(), pageBytes);
         executed.changedNodes().forEach(keyChanges::onClientChanged);
         keyChanges.onLearnersChanged(learners);
-        if (configuration != state.registry.configurationNumber()) {
+        if (configuration != registry.configurationNumber()) {
             keyChanges.onRegistrationChanged();
         }
         Bytes result = executed.result();
@@ -553,9 +554,9 @@ public final class Execution {
         ledger.load(seq, system);
         state.eventLog.setRetention(
                 ExecutionParameters.activeAt(state.config.terms(), seq + 1).eventBytesMax(), seq + 1);
-        if (state.registry.hasAdministrators()) {
-            Map<Integer, PublicKey> before = state.registry.activeKeys();
-            state.registry.load(system);
+        if (registry.hasAdministrators()) {
+            Map<Integer, PublicKey> before = registry.activeKeys();
+            registry.load(system);
             keyChanges.onRegistryReplaced(before);
         }
         state.localCheckpoints.resumeFrom(seq, root);

@@ -13,6 +13,7 @@ import io.pbft.protocol.message.client.ReadRequest;
 import io.pbft.replica.core.Effect;
 import io.pbft.replica.core.Effects;
 import io.pbft.replica.core.IgnoreReason;
+import io.pbft.replica.core.replicated.Registry;
 import io.pbft.replica.core.state.ReplicaState;
 import java.util.Optional;
 
@@ -24,11 +25,13 @@ public final class ReadHandler {
     private static final Bytes ERA_QUERY = new AdminOperation.ReadEraStatus().encode();
 
     private final ReplicaState state;
+    private final Registry registry;
     private final Execution execution;
     private final WaitingReads waitingReads = new WaitingReads();
 
-    public ReadHandler(ReplicaState state, Execution execution) {
+    public ReadHandler(ReplicaState state, Registry registry, Execution execution) {
         this.state = state;
+        this.registry = registry;
         this.execution = execution;
     }
 
@@ -42,7 +45,7 @@ public final class ReadHandler {
             state.countIgnored(IgnoreReason.READ_WHILE_REJOINING);
         } else if (client.index() >= Administrators.FIRST_ID) {
             serveEraQuery(client, request, out);
-        } else if (state.mayEraHaveEnded() || !state.registry.reconfiguration().mayReadFromEra(request.era())) {
+        } else if (state.mayEraHaveEnded() || !registry.reconfiguration().mayReadFromEra(request.era())) {
             // The client would count replies from two eras and could miss decisions of the later era.
             state.countIgnored(IgnoreReason.READ_ACROSS_ERA_BOUNDARY);
         } else if (!execution.isExecutingBatch()
@@ -77,12 +80,12 @@ public final class ReadHandler {
      * started with this response.
      */
     private void serveEraQuery(NodeId administrator, ReadRequest request, Effects out) {
-        if (!state.registry.maySendRequests(administrator.index())
+        if (!registry.maySendRequests(administrator.index())
                 || !request.operation().equals(ERA_QUERY)) {
             state.countIgnored(IgnoreReason.READ_FROM_ADMINISTRATOR);
             return;
         }
-        Bytes result = state.registry.reconfiguration().eraStatus().encode();
+        Bytes result = registry.reconfiguration().eraStatus().encode();
         out.add(new Effect.Send(
                 administrator,
                 new ReadReply(
@@ -112,7 +115,7 @@ public final class ReadHandler {
 
     private void runQuery(int reader, ReadRequest request, Effects out) {
         // The client may have been revoked while the read was waiting.
-        if (!state.registry.maySendRequests(reader)) {
+        if (!registry.maySendRequests(reader)) {
             state.countIgnored(IgnoreReason.READ_FROM_INACTIVE_CLIENT);
             return;
         }
@@ -123,16 +126,16 @@ public final class ReadHandler {
                 state.agreedTimeMillis(),
                 request.fullResult(),
                 request.operation(),
-                state.registry.permissions(reader),
-                state.registry.ownership(),
+                registry.permissions(reader),
+                registry.ownership(),
                 request.upToDate()));
     }
 
     /** Implements {@link io.pbft.replica.core.Core#mayRead}, consistently with {@link #onRead} and {@link #runQuery}. */
     public Optional<Rights> readPermissions(int client) {
         boolean canReply = !state.isRejoining() && !state.isTransferringState() && !state.mayEraHaveEnded();
-        return canReply && state.registry.maySendRequests(client)
-                ? Optional.of(state.registry.permissions(client))
+        return canReply && registry.maySendRequests(client)
+                ? Optional.of(registry.permissions(client))
                 : Optional.empty();
     }
 }

@@ -118,19 +118,19 @@ public final class ReconfigurationState {
         return plansByEra.get(era() + 1);
     }
 
-    /** Returns the adopted plan for the next era, or null. */
+    /** See {@link RegistryView#nextPlan}. */
     public Plan.@Nullable Approved nextPlan() {
         AdoptedPlan next = nextAdoptedPlan();
         return next == null ? null : next.approvedPlan();
     }
 
-    /** Returns the last sequence number of this era, or {@link Long#MAX_VALUE} if no plan is adopted. */
+    /** See {@link RegistryView#boundarySeq}. */
     public long boundarySeq() {
         AdoptedPlan next = nextAdoptedPlan();
         return next == null ? Long.MAX_VALUE : next.boundarySeq();
     }
 
-    /** Returns the era boundary as recorded in the state after {@code seq}, which must belong to this era. */
+    /** See {@link RegistryView#boundaryAt}. */
     public Optional<Boundary> boundaryAt(long seq) {
         AdoptedPlan next = nextAdoptedPlan();
         return next == null || seq < next.adoptedSeq()
@@ -351,7 +351,7 @@ public final class ReconfigurationState {
         return Optional.empty();
     }
 
-    /** Returns a concern for each learner that is not ready. */
+    /** See {@link RegistryView#unreadyLearnerConcerns}. */
     public List<Concern> unreadyLearnerConcerns() {
         WaitingPlan waiting = waitingPlan;
         return waiting == null
@@ -362,10 +362,7 @@ public final class ReconfigurationState {
                         .toList();
     }
 
-    /**
-     * Returns the checkpoint to reach so that the learners of a waiting plan have a state to copy. Returns 0 if no plan
-     * is waiting or this era already has a stable checkpoint above its base.
-     */
+    /** See {@link RegistryView#awaitedCheckpoint}. */
     public long awaitedCheckpoint(long lastExecuted, long stable) {
         long base = config.era().base().seq();
         return waitingPlan != null && stable <= base ? config.checkpointFrom(Math.max(lastExecuted, base + 1)) : 0;

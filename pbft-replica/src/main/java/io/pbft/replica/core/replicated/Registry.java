@@ -10,14 +10,17 @@ import io.pbft.protocol.governance.Ownership;
 import io.pbft.protocol.membership.AdminOperation;
 import io.pbft.protocol.membership.Feature;
 import io.pbft.protocol.membership.LearnerIds;
+import io.pbft.protocol.membership.Plan;
 import io.pbft.protocol.membership.RecoveryAgentIds;
 import io.pbft.protocol.membership.RecoveryPolicy;
 import io.pbft.protocol.membership.Registration;
 import io.pbft.protocol.membership.Succession;
 import io.pbft.protocol.message.Batch;
+import io.pbft.protocol.message.Checkpoint.Boundary;
 import io.pbft.protocol.message.Signed;
 import io.pbft.protocol.message.client.Request;
 import io.pbft.protocol.repair.ApprovedRepair;
+import io.pbft.replica.core.Concern;
 import io.pbft.replica.core.Config;
 import io.pbft.replica.core.GenesisRegistry;
 import io.pbft.replica.core.InvariantViolation;
@@ -70,7 +73,7 @@ import org.jspecify.annotations.Nullable;
  *
  * <p>Not thread-safe.
  */
-public final class Registry {
+public final class Registry implements RegistryView {
     private final GenesisRegistry genesis;
     private final RegistryActivation activation;
     private final Registrations registrations = new Registrations();
@@ -116,17 +119,42 @@ public final class Registry {
         return reconfiguration;
     }
 
+    @Override
+    public Plan.@Nullable Approved nextPlan() {
+        return reconfiguration.nextPlan();
+    }
+
+    @Override
+    public long boundarySeq() {
+        return reconfiguration.boundarySeq();
+    }
+
+    @Override
+    public Optional<Boundary> boundaryAt(long seq) {
+        return reconfiguration.boundaryAt(seq);
+    }
+
+    @Override
+    public long awaitedCheckpoint(long lastExecuted, long stable) {
+        return reconfiguration.awaitedCheckpoint(lastExecuted, stable);
+    }
+
+    @Override
+    public List<Concern> unreadyLearnerConcerns() {
+        return reconfiguration.unreadyLearnerConcerns();
+    }
+
     /** Returns whether the cluster has a registry, which may not be active yet. */
     public boolean hasAdministrators() {
         return genesis.hasAdministrators();
     }
 
-    /** Returns whether the registry is active when {@code seq} is executed. */
+    @Override
     public boolean isActiveAt(long seq) {
         return activation.isActiveAt(seq);
     }
 
-    /** Returns the sequence number after which the registry becomes active, or 0 if no activation is pending. */
+    @Override
     public long pendingActivationSeq(long lastExecuted) {
         return activation.pendingActivationSeq(lastExecuted);
     }
@@ -136,10 +164,7 @@ public final class Registry {
         return activation.pollActivated(lastExecuted);
     }
 
-    /**
-     * Returns whether the next batch may contain administrators' requests. Before activation they can request only
-     * {@code ActivateRegistry}.
-     */
+    @Override
     public boolean acceptsAdminRequests(long lastExecuted) {
         return activation.acceptsAdminRequests(lastExecuted);
     }
@@ -187,7 +212,7 @@ public final class Registry {
         return registrations.activeKey(id);
     }
 
-    /** Returns whether {@code key} is still the client's key. */
+    @Override
     public boolean isCurrentKey(int id, @Nullable PublicKey key) {
         return !hasAdministrators() || (key != null && key.equals(activeKey(id)));
     }
@@ -232,10 +257,7 @@ public final class Registry {
         return history.adminKeySuccessions();
     }
 
-    /**
-     * Builds a batch that carries the clients' keys if the registry is active. Each request must have been verified
-     * with its client's current key.
-     */
+    @Override
     public Batch buildBatch(long seq, long timeMillis, List<Signed<Request>> requests) {
         if (!isActiveAt(seq)) {
             return new Batch(timeMillis, requests);
@@ -249,10 +271,7 @@ public final class Registry {
         return new Batch(timeMillis, requests, keys);
     }
 
-    /**
-     * Returns whether request {@code index} of the batch at {@code seq} is signed with its client's current key and may
-     * be executed.
-     */
+    @Override
     public boolean isSignedWithCurrentKey(long seq, Batch batch, int index) {
         if (!isActiveAt(seq)) {
             // Without an active registry, a correct primary attaches no keys, and signatures are verified against the
@@ -311,6 +330,7 @@ public final class Registry {
                 : request.operations().stream().filter(AdminExecutor::isJarChange);
     }
 
+    @Override
     public boolean hasApprovedJarChange(long seq, Request request, long timeMillis) {
         return jarChanges(request).anyMatch(change -> executor.isApprovedJarChange(seq, change, timeMillis));
     }
@@ -327,10 +347,7 @@ public final class Registry {
         return clients.ledgerBudgets;
     }
 
-    /**
-     * Returns whether the client's ledger budget is used up at this time. A batch then skips the client's requests
-     * without a reply, and they can be ordered again once the budget has refilled.
-     */
+    @Override
     public boolean isLedgerBudgetExhausted(int client, long timeMillis) {
         PublicKey key = clients.ledgerBudgets.isActive() ? activeKey(client) : null;
         return key != null && clients.ledgerBudgets.isExhausted(client, key, timeMillis);
@@ -341,7 +358,7 @@ public final class Registry {
         return reconfiguration.charter().exists() ? registrations.revokedIds() : Collections.emptySortedSet();
     }
 
-    /** Returns the organizations and their clients, for the next batch and for queries until then. */
+    @Override
     public Ownership ownership() {
         return ownership.get(clients.grants().snapshot());
     }

@@ -27,7 +27,7 @@ import io.pbft.replica.core.ReplicaReport;
 import io.pbft.replica.core.Reservation;
 import io.pbft.replica.core.replicated.ClientTable;
 import io.pbft.replica.core.replicated.EventLog;
-import io.pbft.replica.core.replicated.Registry;
+import io.pbft.replica.core.replicated.RegistryView;
 import java.util.EnumMap;
 import java.util.Map;
 import java.util.Optional;
@@ -58,7 +58,7 @@ public final class ReplicaState {
     public final Members members;
     public final ProtocolParameters parameters;
 
-    public final Registry registry;
+    public final RegistryView registry;
     public final ClientTable clientTable;
     public final EventLog eventLog;
     public final RequestQueue queue;
@@ -108,7 +108,7 @@ public final class ReplicaState {
     /** The view in which evidence was last recorded, for each replica and type of statement. */
     private final TreeMap<NodeId, EnumMap<MessageType, Long>> lastEvidenceViews = new TreeMap<>();
 
-    public ReplicaState(Config config, Recovered recovered) {
+    public ReplicaState(Config config, Recovered recovered, RegistryView registry) {
         InvariantViolation.check(
                 config.era().members().has(config.self()), "the replica is not a member of the era that it started in");
         this.config = config;
@@ -118,7 +118,7 @@ public final class ReplicaState {
         this.quorum = config.quorum();
         this.members = config.era().members();
         this.parameters = config.parameters();
-        this.registry = new Registry(config);
+        this.registry = registry;
         this.clientTable = new ClientTable(ExecutionParameters.activeAt(config.terms(), recovered.stateSeq() + 1));
         this.eventLog = new EventLog();
         this.lostDisk = recovered.rejoining();
@@ -377,9 +377,7 @@ public final class ReplicaState {
      */
     public long eraBoundary() {
         Optional<Boundary> named = stableCheckpoint.boundary();
-        return named.isPresent()
-                ? named.get().seq()
-                : registry.reconfiguration().boundarySeq();
+        return named.isPresent() ? named.get().seq() : registry.boundarySeq();
     }
 
     /** Returns whether the era boundary is fixed. */

@@ -21,6 +21,7 @@ import io.pbft.replica.core.Effects;
 import io.pbft.replica.core.Input;
 import io.pbft.replica.core.Promise;
 import io.pbft.replica.core.Recovered;
+import io.pbft.replica.core.replicated.Registry;
 import io.pbft.replica.core.state.ReplicaState;
 import java.util.List;
 import org.junit.jupiter.api.Test;
@@ -100,7 +101,8 @@ class EventSubscriptionsTest {
     @Test
     void clientWithMostRequestsIsEvictedFirst() {
         int greedy = EventSubscriptions.PENDING_REQUESTS_MAX / EventSubscriptions.PENDING_PER_CLIENT_MAX;
-        EventSubscriptions followers = new EventSubscriptions(new ReplicaState(world.config(0), Recovered.nothing()));
+        ReplicaState state = CoreHarness.newState(world.config(0), Recovered.nothing());
+        EventSubscriptions followers = new EventSubscriptions(state, (Registry) state.registry);
         for (int client = 0; client < greedy; client++) {
             for (int id = 0; id < EventSubscriptions.PENDING_PER_CLIENT_MAX; id++) {
                 followers.onSubscribe(NodeId.client(client), after(id, Place.START, "", Long.MAX_VALUE));
@@ -155,8 +157,8 @@ class EventSubscriptionsTest {
     /** Otherwise a replica that always lags slightly would never answer a client that keeps resending. */
     @Test
     void resentUpToDateRequestKeepsItsOriginalBound() {
-        ReplicaState state = new ReplicaState(world.config(0), Recovered.nothing());
-        EventSubscriptions followers = new EventSubscriptions(state);
+        ReplicaState state = CoreHarness.newState(world.config(0), Recovered.nothing());
+        EventSubscriptions followers = new EventSubscriptions(state, (Registry) state.registry);
         Effects out = new Effects();
         for (int promised = 1; promised <= 3; promised++) {
             Signed<PrePrepare> prePrepare = new Signed<>(

@@ -9,12 +9,14 @@ import io.pbft.replica.core.CoreHarness;
 import io.pbft.replica.core.Effect;
 import io.pbft.replica.core.Effects;
 import io.pbft.replica.core.Recovered;
+import io.pbft.replica.core.replicated.Registry;
 import io.pbft.replica.core.state.ReplicaState;
 import org.junit.jupiter.api.Test;
 
 class ReadHandlerTest {
-    private final ReplicaState state = new ReplicaState(new CoreHarness(4).config(0), Recovered.nothing());
-    private final ReadHandler handler = new ReadHandler(state, new Execution(state, new Replies(state)));
+    private final ReplicaState state = CoreHarness.newState(new CoreHarness(4).config(0), Recovered.nothing());
+    private final ReadHandler handler = new ReadHandler(
+            state, (Registry) state.registry, new Execution(state, (Registry) state.registry, new Replies(state)));
     private final Effects out = new Effects();
 
     @Test

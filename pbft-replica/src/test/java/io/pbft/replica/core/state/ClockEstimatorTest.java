@@ -140,11 +140,11 @@ class ClockEstimatorTest {
 
     /** Returns the clocks of replica 0 after it has received one reading from each peer. */
     private static ClockEstimator clocks(CoreHarness world, long... ahead) {
-        ReplicaState state = new ReplicaState(world.config(0), Recovered.nothing());
+        ReplicaState state = CoreHarness.newState(world.config(0), Recovered.nothing());
         state.setWallClock(CoreHarness.START_MILLIS);
         ClockEstimator clocks = new ClockEstimator(state);
         for (int replica = 1; replica <= ahead.length; replica++) {
-            ReplicaState other = new ReplicaState(world.config(replica), Recovered.nothing());
+            ReplicaState other = CoreHarness.newState(world.config(replica), Recovered.nothing());
             other.setWallClock(CoreHarness.START_MILLIS + ahead[replica - 1]);
             assertThat(clocks.decodeAwaitedField(
                             replica, new ClockEstimator(other).encodeAwaitedField(0), new Effects()))
@@ -157,7 +157,7 @@ class ClockEstimatorTest {
     void unchangedAgreedTimeIsAcceptedUnlessTooFarBehind() {
         CoreHarness world = new CoreHarness(4);
         long skew = world.parameters.clockSkewMillis();
-        ReplicaState state = new ReplicaState(world.config(0), Recovered.nothing());
+        ReplicaState state = CoreHarness.newState(world.config(0), Recovered.nothing());
         state.setWallClock(CoreHarness.START_MILLIS);
         ClockEstimator clocks = new ClockEstimator(state);
         state.resumeFromCheckpoint(0, CoreHarness.START_MILLIS + HOUR);
@@ -171,7 +171,7 @@ class ClockEstimatorTest {
 
     @Test
     void longBatchesExcuseALagOfAtMostFourTimesTheSkew() {
-        ReplicaState state = new ReplicaState(new CoreHarness(4).config(1), Recovered.nothing());
+        ReplicaState state = CoreHarness.newState(new CoreHarness(4).config(1), Recovered.nothing());
         state.setWallClock(CoreHarness.START_MILLIS);
         ClockEstimator clocks = new ClockEstimator(state);
         clocks.setExcusedLagMillis(HOUR);
@@ -185,13 +185,13 @@ class ClockEstimatorTest {
     void statusAlternatesBetweenClockAndAwaitedCheckpoint() {
         CoreHarness world = new CoreHarness(4);
         int interval = world.parameters.statusIntervalMillis() / world.parameters.tickMillis();
-        ReplicaState waiting = new ReplicaState(world.config(0), Recovered.nothing());
-        ReplicaState state = new ReplicaState(world.config(1), Recovered.nothing());
+        ReplicaState waiting = CoreHarness.newState(world.config(0), Recovered.nothing());
+        ReplicaState state = CoreHarness.newState(world.config(1), Recovered.nothing());
         ClockEstimator said = new ClockEstimator(waiting);
         ClockEstimator heard = new ClockEstimator(state);
         state.setWallClock(CoreHarness.START_MILLIS);
         for (int replica = 2; replica < 4; replica++) {
-            ReplicaState other = new ReplicaState(world.config(replica), Recovered.nothing());
+            ReplicaState other = CoreHarness.newState(world.config(replica), Recovered.nothing());
             other.setWallClock(state.wallMillis());
             heard.decodeAwaitedField(replica, new ClockEstimator(other).encodeAwaitedField(0), new Effects());
         }
@@ -217,7 +217,7 @@ class ClockEstimatorTest {
     @DisplayName("Version 1 reads a clock as an unreachable checkpoint and orders no null requests for it")
     void clockReadAsCheckpointTriggersNoNullRequests() {
         CoreHarness world = new CoreHarness(4);
-        ReplicaState state = new ReplicaState(world.config(0), Recovered.nothing());
+        ReplicaState state = CoreHarness.newState(world.config(0), Recovered.nothing());
         state.setWallClock(CoreHarness.START_MILLIS);
         ClockEstimator clocks = new ClockEstimator(state);
         IdleCheckpointTrigger padding = new IdleCheckpointTrigger(state);

@@ -23,7 +23,7 @@ import org.junit.jupiter.api.Test;
 /** Builds inconsistent states from individually legal transitions, and expects the check to reject each. */
 class InvariantsTest {
     private final CoreHarness world = new CoreHarness(4);
-    private final ReplicaState state = new ReplicaState(world.config(1), Recovered.nothing());
+    private final ReplicaState state = CoreHarness.newState(world.config(1), Recovered.nothing());
     private final Invariants invariants = new Invariants(state);
     private final Slot slot = state.log.getOrCreateSlot(1);
     private final PreparedCertificate prepared = world.preparedCertificate(0, 1, Batch.NULL);

@@ -23,7 +23,7 @@ import org.junit.jupiter.api.Test;
 /** Checks that the transitions of {@link ReplicaState}, {@link MessageLog} and {@link Slot} reject illegal calls. */
 class ReplicaStateTest {
     private final CoreHarness world = new CoreHarness(4);
-    private final ReplicaState state = new ReplicaState(world.config(1), Recovered.nothing());
+    private final ReplicaState state = CoreHarness.newState(world.config(1), Recovered.nothing());
     private final Effects out = new Effects();
     private final CheckpointCertificate checkpoint =
             world.checkpointCertificate(world.parameters.checkpointInterval(), Digest.ZERO);
@@ -68,7 +68,7 @@ class ReplicaStateTest {
                 Digest.ZERO,
                 List.of(),
                 true);
-        ReplicaState rejoining = new ReplicaState(world.config(1), lostDisk);
+        ReplicaState rejoining = CoreHarness.newState(world.config(1), lostDisk);
         assertHalts(
                 "a rejoining replica tried to start a view change", () -> rejoining.startViewChange(1, "test", out));
         rejoining.setRejoinBound(checkpoint.seq());
