@@ -25,6 +25,9 @@ module io.pbft.replica {
     exports io.pbft.replica.table;
     // Corruption exposes these types.
     exports io.pbft.replica.core;
+    exports io.pbft.replica.core.admin to
+            io.pbft.cli,
+            io.pbft.simulator;
     exports io.pbft.replica.core.engine to
             io.pbft.simulator;
     exports io.pbft.replica.core.execution to

@@ -11,7 +11,7 @@ import io.pbft.protocol.repair.ApprovedRepair;
 import io.pbft.protocol.repair.OutcomeHistory;
 import io.pbft.protocol.repair.Repair;
 import io.pbft.protocol.repair.RepairFile;
-import io.pbft.replica.core.replicated.RepairRules;
+import io.pbft.replica.core.admin.RepairRules;
 import io.pbft.replica.recovery.MergedHistory;
 import io.pbft.replica.recovery.RecoveryException;
 import io.pbft.simulator.node.ReplicaNode;

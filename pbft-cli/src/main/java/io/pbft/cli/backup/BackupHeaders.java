@@ -10,7 +10,7 @@ import io.pbft.protocol.membership.Succession;
 import io.pbft.protocol.message.CheckpointCertificate;
 import io.pbft.protocol.proof.EraHistory;
 import io.pbft.protocol.proof.EraProofChain;
-import io.pbft.replica.core.replicated.StoredSuccessions;
+import io.pbft.replica.core.admin.StoredSuccessions;
 import io.pbft.replica.journal.JournalContents;
 import io.pbft.replica.server.ReplicaFolder;
 import io.pbft.replica.server.config.JarServices;

@@ -12,7 +12,7 @@ import io.pbft.protocol.ClusterConfig;
 import io.pbft.protocol.message.Checkpoint;
 import io.pbft.protocol.message.OutcomeRecord;
 import io.pbft.protocol.repair.OutcomeHistory;
-import io.pbft.replica.core.replicated.RepairRules;
+import io.pbft.replica.core.admin.RepairRules;
 import io.pbft.replica.recovery.RepairPlanner;
 import io.pbft.replica.server.ReplicaFolder;
 import java.net.InetSocketAddress;

@@ -30,7 +30,7 @@ import io.pbft.protocol.repair.Repair;
 import io.pbft.protocol.repair.RepairFile;
 import io.pbft.protocol.service.Service;
 import io.pbft.protocol.service.WorkLimits;
-import io.pbft.replica.core.replicated.RepairRules;
+import io.pbft.replica.core.admin.RepairRules;
 import io.pbft.replica.core.replicated.SystemEntry;
 import io.pbft.replica.driver.ReplayDriver;
 import io.pbft.replica.journal.JournalContents;

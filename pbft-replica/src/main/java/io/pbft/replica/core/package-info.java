@@ -5,8 +5,9 @@
  * a simulation.
  *
  * <p>This package contains the types that the core shares with its driver. The protocol is implemented in the
- * sub-packages. Each depends only on earlier ones in this list: {@code replicated}, {@code state}, {@code execution},
- * {@code checkpoint}, {@code outcome}, {@code monitor}, {@code ordering}, {@code viewchange}, {@code engine}.
+ * sub-packages. Each depends only on earlier ones in this list: {@code replicated}, {@code state}, {@code admin},
+ * {@code execution}, {@code checkpoint}, {@code outcome}, {@code monitor}, {@code ordering}, {@code viewchange},
+ * {@code engine}.
  *
  * <p>Comments use the notation of Castro and Liskov's papers (OSDI'99 and TOCS'02): f is the number of tolerated
  * faults, h the last stable checkpoint, K the checkpoint interval and L the window size. A "rule" refers to an entry in

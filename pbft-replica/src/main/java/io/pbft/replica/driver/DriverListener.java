@@ -70,7 +70,7 @@ public interface DriverListener {
 
     /**
      * Reports the system entries of a fetched state before the core uses it. The listener must repair its stored transition
-     * proofs with them; see {@link io.pbft.replica.core.replicated.ProofCorrection}.
+     * proofs with them; see {@link io.pbft.replica.core.admin.ProofCorrection}.
      */
     default void onStateInstalled(List<StateView.Entry> systemEntries) {}
 

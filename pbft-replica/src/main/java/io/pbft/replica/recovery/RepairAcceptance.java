@@ -15,7 +15,7 @@ import io.pbft.protocol.repair.Repair;
 import io.pbft.protocol.repair.RepairFile;
 import io.pbft.replica.core.Config;
 import io.pbft.replica.core.Recovered;
-import io.pbft.replica.core.replicated.RepairRules;
+import io.pbft.replica.core.admin.RepairRules;
 import java.util.List;
 import java.util.Optional;
 

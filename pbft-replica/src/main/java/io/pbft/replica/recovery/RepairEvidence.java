@@ -13,7 +13,7 @@ import io.pbft.protocol.repair.KeptState;
 import io.pbft.protocol.repair.OutcomeHistory;
 import io.pbft.protocol.repair.Repair;
 import io.pbft.protocol.repair.RepairFile;
-import io.pbft.replica.core.replicated.RepairRules;
+import io.pbft.replica.core.admin.RepairRules;
 import io.pbft.replica.limits.ServiceCallTracker;
 import io.pbft.replica.outcome.BatchOutcome;
 import io.pbft.replica.recovery.ExecutedBatches.UnfinishedCall;

@@ -10,7 +10,7 @@ import io.pbft.protocol.repair.OutcomeHistory;
 import io.pbft.protocol.repair.Repair;
 import io.pbft.protocol.repair.RepairFile;
 import io.pbft.replica.core.Concern;
-import io.pbft.replica.core.replicated.RepairRules;
+import io.pbft.replica.core.admin.RepairRules;
 import io.pbft.replica.recovery.ExecutedBatches.UnfinishedCall;
 import java.util.List;
 import java.util.Map;

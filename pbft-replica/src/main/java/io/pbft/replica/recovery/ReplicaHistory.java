@@ -14,7 +14,7 @@ import io.pbft.protocol.repair.Repair;
 import io.pbft.protocol.repair.RepairFile;
 import io.pbft.protocol.service.JarVersion;
 import io.pbft.replica.core.Concern;
-import io.pbft.replica.core.replicated.Registry;
+import io.pbft.replica.core.admin.Registry;
 import io.pbft.replica.core.replicated.StoredSettings;
 import io.pbft.replica.journal.JournalContents;
 import io.pbft.replica.ledger.HeadFrames;

@@ -9,8 +9,8 @@ import io.pbft.protocol.membership.LearnerIds;
 import io.pbft.protocol.membership.Plan;
 import io.pbft.protocol.message.StableProof;
 import io.pbft.protocol.message.client.Request;
+import io.pbft.replica.core.admin.ReconfigurationState;
 import io.pbft.replica.core.replicated.ClientTable;
-import io.pbft.replica.core.replicated.ReconfigurationState;
 import java.util.List;
 import org.junit.jupiter.api.Test;
 

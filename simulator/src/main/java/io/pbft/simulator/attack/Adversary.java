@@ -17,7 +17,7 @@ import io.pbft.protocol.message.client.Request;
 import io.pbft.replica.Outbox;
 import io.pbft.replica.core.Config;
 import io.pbft.replica.core.ReplicaReport;
-import io.pbft.replica.core.replicated.Registry;
+import io.pbft.replica.core.admin.Registry;
 import io.pbft.simulator.attack.AttackPlan.Parameter;
 import io.pbft.simulator.node.FixedRateClient;
 import io.pbft.simulator.node.ReplicaNode;

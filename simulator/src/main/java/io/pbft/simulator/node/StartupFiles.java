@@ -9,7 +9,7 @@ import io.pbft.protocol.Sealer;
 import io.pbft.protocol.membership.AdminResult;
 import io.pbft.replica.core.Config;
 import io.pbft.replica.core.ExecutionParameters;
-import io.pbft.replica.core.replicated.ProofCorrection;
+import io.pbft.replica.core.admin.ProofCorrection;
 import io.pbft.simulator.SimOptions;
 import java.util.List;
 import java.util.Map;

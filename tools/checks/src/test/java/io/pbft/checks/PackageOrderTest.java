@@ -25,7 +25,7 @@ class PackageOrderTest {
             entry("io.pbft.checkpoint", "io journal tree store lmdb nodelog legacy durable"),
             entry(
                     "io.pbft.replica.core",
-                    "replicated state execution checkpoint outcome monitor ordering viewchange engine"),
+                    "replicated state admin execution checkpoint outcome monitor ordering viewchange engine"),
             entry("io.pbft.replica.server", "files config net disk status doctor admin runtime"),
             entry(
                     "io.pbft.cli",
@@ -67,6 +67,18 @@ class PackageOrderTest {
                         .filter(source -> rootClass.matcher(source.code()).find())
                         .map(Source::path))
                 .isEmpty();
+    }
+
+    /** The rest of the core reads the registry through {@code RegistryView}, and so stays independent of governance. */
+    @Test
+    void onlyExecutionAndReplicaUseAdministrationWithinTheCore() {
+        assertThat(MAIN.stream()
+                        .filter(source -> source.isIn("io.pbft.replica.core"))
+                        .filter(source -> !source.isIn("io.pbft.replica.core.admin"))
+                        .filter(source -> !source.isIn("io.pbft.replica.core.execution"))
+                        .filter(source -> source.code().contains("io.pbft.replica.core.admin."))
+                        .map(Source::path))
+                .containsExactly("pbft-replica/src/main/java/io/pbft/replica/core/engine/Replica.java");
     }
 
     @Test

@@ -4,7 +4,7 @@ import io.pbft.crypto.PublicKey;
 import io.pbft.protocol.Rights;
 import io.pbft.replica.core.Effect;
 import io.pbft.replica.core.Effects;
-import io.pbft.replica.core.replicated.Registry;
+import io.pbft.replica.core.admin.Registry;
 import io.pbft.replica.core.state.ReplicaState;
 import java.util.List;
 import java.util.Map;

@@ -18,7 +18,7 @@ import io.pbft.protocol.service.Service;
 import io.pbft.replica.core.Effect;
 import io.pbft.replica.core.Effects;
 import io.pbft.replica.core.IgnoreReason;
-import io.pbft.replica.core.replicated.Registry;
+import io.pbft.replica.core.admin.Registry;
 import io.pbft.replica.core.state.ReplicaState;
 import io.pbft.replica.core.state.ResponseQuota;
 import java.util.ArrayDeque;

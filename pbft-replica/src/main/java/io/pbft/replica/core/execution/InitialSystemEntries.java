@@ -6,7 +6,7 @@ import io.pbft.protocol.Quorum;
 import io.pbft.replica.core.Config;
 import io.pbft.replica.core.ExecutionParameters;
 import io.pbft.replica.core.GenesisRegistry;
-import io.pbft.replica.core.replicated.Registry;
+import io.pbft.replica.core.admin.Registry;
 import io.pbft.replica.core.replicated.SystemEntry;
 import java.util.List;
 import java.util.Map;

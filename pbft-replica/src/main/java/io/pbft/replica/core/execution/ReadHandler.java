@@ -13,7 +13,7 @@ import io.pbft.protocol.message.client.ReadRequest;
 import io.pbft.replica.core.Effect;
 import io.pbft.replica.core.Effects;
 import io.pbft.replica.core.IgnoreReason;
-import io.pbft.replica.core.replicated.Registry;
+import io.pbft.replica.core.admin.Registry;
 import io.pbft.replica.core.state.ReplicaState;
 import java.util.Optional;
 

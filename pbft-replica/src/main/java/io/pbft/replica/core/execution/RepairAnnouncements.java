@@ -9,7 +9,7 @@ import io.pbft.replica.core.Effect;
 import io.pbft.replica.core.Effects;
 import io.pbft.replica.core.Promise;
 import io.pbft.replica.core.Recovered;
-import io.pbft.replica.core.replicated.RepairRules;
+import io.pbft.replica.core.admin.RepairRules;
 import io.pbft.replica.core.state.ReplicaState;
 import java.util.List;
 import java.util.Set;

@@ -12,7 +12,7 @@ import io.pbft.replica.core.Effect;
 import io.pbft.replica.core.Effects;
 import io.pbft.replica.core.InvariantViolation;
 import io.pbft.replica.core.NewViewPlan;
-import io.pbft.replica.core.replicated.RepairRules;
+import io.pbft.replica.core.admin.RepairRules;
 import io.pbft.replica.core.state.ReplicaState;
 import java.util.List;
 import java.util.Optional;

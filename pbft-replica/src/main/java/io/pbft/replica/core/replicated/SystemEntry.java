@@ -76,7 +76,7 @@ public enum SystemEntry {
         COPIED_ALSO_BY_RESTORE,
         /** A successor copies the entry if the rest of its key is empty or names an organization that continues. */
         COPIED_IF_ORGANIZATION_CONTINUES,
-        /** {@link Inheritance} computes the successor's entries of this kind. */
+        /** {@code Inheritance} computes the successor's entries of this kind. */
         DERIVED
     }
 

@@ -372,8 +372,8 @@ public final class ReplicaState {
 
     /**
      * Returns the last sequence number of this era, or {@link Long#MAX_VALUE} if no reconfiguration is adopted. A
-     * stable checkpoint supplies the boundary even before its state is installed. See {@link
-     * io.pbft.replica.core.replicated.ReconfigurationState}.
+     * stable checkpoint supplies the boundary even before its state is installed. See {@code
+     * ReconfigurationState}.
      */
     public long eraBoundary() {
         Optional<Boundary> named = stableCheckpoint.boundary();

@@ -6,7 +6,7 @@ import io.pbft.crypto.Ed25519;
 import io.pbft.protocol.ClusterConfig;
 import io.pbft.protocol.Link;
 import io.pbft.protocol.codec.Codec;
-import io.pbft.replica.core.replicated.ProofCorrection;
+import io.pbft.replica.core.admin.ProofCorrection;
 import io.pbft.replica.server.ReplicaFolder;
 import io.pbft.replica.server.ReplicaServer;
 import java.nio.charset.StandardCharsets;

@@ -21,7 +21,7 @@ import io.pbft.replica.core.Effects;
 import io.pbft.replica.core.Input;
 import io.pbft.replica.core.Promise;
 import io.pbft.replica.core.Recovered;
-import io.pbft.replica.core.replicated.Registry;
+import io.pbft.replica.core.admin.Registry;
 import io.pbft.replica.core.state.ReplicaState;
 import java.util.List;
 import org.junit.jupiter.api.Test;

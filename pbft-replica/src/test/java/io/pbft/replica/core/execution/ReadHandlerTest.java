@@ -9,7 +9,7 @@ import io.pbft.replica.core.CoreHarness;
 import io.pbft.replica.core.Effect;
 import io.pbft.replica.core.Effects;
 import io.pbft.replica.core.Recovered;
-import io.pbft.replica.core.replicated.Registry;
+import io.pbft.replica.core.admin.Registry;
 import io.pbft.replica.core.state.ReplicaState;
 import org.junit.jupiter.api.Test;
 

@@ -1,4 +1,4 @@
-package io.pbft.replica.core.replicated;
+package io.pbft.replica.core.admin;
 
 import io.pbft.checkpoint.StateView;
 import io.pbft.crypto.Bytes;
@@ -9,6 +9,7 @@ import io.pbft.protocol.governance.Charter;
 import io.pbft.protocol.governance.LedgerBudget;
 import io.pbft.protocol.governance.Organization;
 import io.pbft.protocol.membership.Registration;
+import io.pbft.replica.core.replicated.SystemEntry;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;

@@ -1,4 +1,4 @@
-package io.pbft.replica.core.replicated;
+package io.pbft.replica.core.admin;
 
 import io.pbft.checkpoint.StateView;
 import io.pbft.crypto.Bytes;
@@ -9,6 +9,8 @@ import io.pbft.protocol.wire.WireReader;
 import io.pbft.protocol.wire.WireWriter;
 import io.pbft.replica.core.GenesisRegistry;
 import io.pbft.replica.core.InvariantViolation;
+import io.pbft.replica.core.replicated.ClientMap;
+import io.pbft.replica.core.replicated.SystemEntry;
 import java.nio.ByteBuffer;
 import java.util.Collection;
 import java.util.Collections;

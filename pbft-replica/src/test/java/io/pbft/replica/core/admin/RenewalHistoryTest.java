@@ -1,4 +1,4 @@
-package io.pbft.replica.core.replicated;
+package io.pbft.replica.core.admin;
 
 import static org.assertj.core.api.Assertions.assertThat;
 

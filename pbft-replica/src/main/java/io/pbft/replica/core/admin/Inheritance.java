@@ -1,4 +1,4 @@
-package io.pbft.replica.core.replicated;
+package io.pbft.replica.core.admin;
 
 import io.pbft.checkpoint.StateView;
 import io.pbft.crypto.Bytes;
@@ -14,6 +14,8 @@ import io.pbft.protocol.membership.Registration;
 import io.pbft.replica.core.Config;
 import io.pbft.replica.core.ExecutionParameters;
 import io.pbft.replica.core.GenesisRegistry;
+import io.pbft.replica.core.replicated.StoredSettings;
+import io.pbft.replica.core.replicated.SystemEntry;
 import java.util.ArrayList;
 import java.util.Collections;
 import java.util.Comparator;

@@ -1,4 +1,4 @@
-package io.pbft.replica.core.replicated;
+package io.pbft.replica.core.admin;
 
 import io.pbft.checkpoint.StateView;
 import io.pbft.checkpoint.store.StateLimits;
@@ -19,6 +19,9 @@ import io.pbft.protocol.repair.RepairFile;
 import io.pbft.replica.core.Config;
 import io.pbft.replica.core.ExecutionParameters;
 import io.pbft.replica.core.NewViewPlan;
+import io.pbft.replica.core.replicated.ClientTable;
+import io.pbft.replica.core.replicated.EventLog;
+import io.pbft.replica.core.replicated.SystemEntry;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;

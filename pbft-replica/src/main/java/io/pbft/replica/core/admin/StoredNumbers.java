@@ -1,7 +1,9 @@
-package io.pbft.replica.core.replicated;
+package io.pbft.replica.core.admin;
 
 import io.pbft.checkpoint.StateView;
 import io.pbft.crypto.Bytes;
+import io.pbft.replica.core.replicated.ClientTable;
+import io.pbft.replica.core.replicated.SystemEntry;
 import java.util.Collections;
 import java.util.List;
 import java.util.Map;

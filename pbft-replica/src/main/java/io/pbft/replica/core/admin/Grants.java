@@ -1,4 +1,4 @@
-package io.pbft.replica.core.replicated;
+package io.pbft.replica.core.admin;
 
 import io.pbft.checkpoint.StateView;
 import io.pbft.crypto.Bytes;
@@ -9,6 +9,8 @@ import io.pbft.protocol.governance.GrantedClients;
 import io.pbft.protocol.membership.Registration;
 import io.pbft.protocol.service.Service;
 import io.pbft.protocol.wire.WireReader;
+import io.pbft.replica.core.replicated.ClientTable;
+import io.pbft.replica.core.replicated.SystemEntry;
 import java.util.Collections;
 import java.util.List;
 import java.util.Map;

@@ -1,9 +1,10 @@
-package io.pbft.replica.core.replicated;
+package io.pbft.replica.core.admin;
 
 import io.pbft.checkpoint.StateView;
 import io.pbft.crypto.Bytes;
 import io.pbft.protocol.membership.KeyRenewal;
 import io.pbft.protocol.membership.Plan;
+import io.pbft.replica.core.replicated.SystemEntry;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;

@@ -1,4 +1,4 @@
-package io.pbft.replica.core.replicated;
+package io.pbft.replica.core.admin;
 
 import io.pbft.checkpoint.StateView;
 import io.pbft.crypto.Bytes;
@@ -15,6 +15,8 @@ import io.pbft.protocol.membership.Change;
 import io.pbft.protocol.membership.QuotaChange;
 import io.pbft.protocol.membership.Registration;
 import io.pbft.replica.core.InvariantViolation;
+import io.pbft.replica.core.replicated.ClientTable;
+import io.pbft.replica.core.replicated.SystemEntry;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;

@@ -1,4 +1,4 @@
-package io.pbft.replica.core.replicated;
+package io.pbft.replica.core.admin;
 
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
@@ -43,6 +43,7 @@ import io.pbft.replica.core.ExecutionParameters;
 import io.pbft.replica.core.GenesisRegistry;
 import io.pbft.replica.core.Input;
 import io.pbft.replica.core.Promise;
+import io.pbft.replica.core.replicated.ClientTable;
 import java.nio.ByteBuffer;
 import java.util.Collections;
 import java.util.List;

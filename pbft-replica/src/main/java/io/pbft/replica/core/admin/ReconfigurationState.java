@@ -1,4 +1,4 @@
-package io.pbft.replica.core.replicated;
+package io.pbft.replica.core.admin;
 
 import io.pbft.checkpoint.StateView;
 import io.pbft.crypto.Bytes;
@@ -15,6 +15,9 @@ import io.pbft.protocol.membership.RecoveryPolicy;
 import io.pbft.protocol.message.Checkpoint.Boundary;
 import io.pbft.replica.core.Concern;
 import io.pbft.replica.core.Config;
+import io.pbft.replica.core.replicated.ClientTable;
+import io.pbft.replica.core.replicated.RegistryView;
+import io.pbft.replica.core.replicated.SystemEntry;
 import java.nio.ByteBuffer;
 import java.util.ArrayList;
 import java.util.List;

@@ -1,4 +1,4 @@
-package io.pbft.replica.core.replicated;
+package io.pbft.replica.core.admin;
 
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
@@ -42,6 +42,7 @@ import io.pbft.protocol.message.CheckpointCertificate;
 import io.pbft.replica.core.Config;
 import io.pbft.replica.core.ExecutionParameters;
 import io.pbft.replica.core.GenesisRegistry;
+import io.pbft.replica.core.replicated.SystemEntry;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;

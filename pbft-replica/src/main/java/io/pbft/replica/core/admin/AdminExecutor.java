@@ -1,4 +1,4 @@
-package io.pbft.replica.core.replicated;
+package io.pbft.replica.core.admin;
 
 import io.pbft.crypto.Bytes;
 import io.pbft.crypto.PublicKey;

@@ -1,4 +1,4 @@
-package io.pbft.replica.core.replicated;
+package io.pbft.replica.core.admin;
 
 import io.pbft.checkpoint.StateView;
 import io.pbft.crypto.Bytes;
@@ -14,6 +14,7 @@ import io.pbft.protocol.membership.Plan;
 import io.pbft.protocol.membership.ServiceChange;
 import io.pbft.protocol.membership.SettingsChange;
 import io.pbft.protocol.membership.TimerCancellation;
+import io.pbft.replica.core.replicated.SystemEntry;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;

@@ -1,4 +1,4 @@
-package io.pbft.replica.core.replicated;
+package io.pbft.replica.core.admin;
 
 import io.pbft.checkpoint.StateView;
 import io.pbft.crypto.Bytes;
@@ -10,6 +10,8 @@ import io.pbft.protocol.membership.Plan;
 import io.pbft.protocol.membership.Succession;
 import io.pbft.replica.core.GenesisRegistry;
 import io.pbft.replica.core.InvariantViolation;
+import io.pbft.replica.core.replicated.ClientTable;
+import io.pbft.replica.core.replicated.SystemEntry;
 import java.nio.ByteBuffer;
 import java.util.List;
 import java.util.Map;

@@ -1,4 +1,4 @@
-package io.pbft.replica.core.replicated;
+package io.pbft.replica.core.admin;
 
 import io.pbft.checkpoint.StateView;
 import io.pbft.crypto.Bytes;
@@ -24,6 +24,7 @@ import io.pbft.replica.core.Concern;
 import io.pbft.replica.core.Config;
 import io.pbft.replica.core.GenesisRegistry;
 import io.pbft.replica.core.InvariantViolation;
+import io.pbft.replica.core.replicated.RegistryView;
 import java.util.ArrayList;
 import java.util.Collections;
 import java.util.List;

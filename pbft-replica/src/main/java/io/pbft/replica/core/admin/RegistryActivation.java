@@ -1,8 +1,10 @@
-package io.pbft.replica.core.replicated;
+package io.pbft.replica.core.admin;
 
 import io.pbft.checkpoint.StateView;
 import io.pbft.crypto.Bytes;
 import io.pbft.replica.core.GenesisRegistry;
+import io.pbft.replica.core.replicated.ClientTable;
+import io.pbft.replica.core.replicated.SystemEntry;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
