@@ -514,11 +514,25 @@ public final class ReplicaDriver {
     }
 
     private void executeBatch(Effect.Execute batch) {
+        announceBatch(batch);
+        BatchRunner.Finished finished = new BatchRunner(operationRunner, dependencies.store(), settings).run(batch);
+        recordOutcome(batch, finished);
+        reportCost(batch);
+        notifyListener(batch, finished);
+        advanceReads(batch);
+        returnResultsToCore(batch, finished.executed());
+    }
+
+    /** Notifies the components that must know of a batch before it changes the state. */
+    private void announceBatch(Effect.Execute batch) {
         obsoleteVotes.onExecuted(batch.seq(), batch.orderedDigest());
         dependencies.listener().onStageEntered(batch.seq(), Stage.EXECUTE);
         confirmedState.onBatchStarted(
                 batch.seq(), batch.timeMillis(), settings.confirmsOutcomes(), core.firstHeldSeq());
-        BatchRunner.Finished finished = new BatchRunner(operationRunner, dependencies.store(), settings).run(batch);
+    }
+
+    /** Retains the outcome for diagnostics. If the batch is chained, passes it to the core, and journals it if it is new. */
+    private void recordOutcome(Effect.Execute batch, BatchRunner.Finished finished) {
         recentBatches.retainDisputed(peerVotes.differingOutcomeSeq());
         recentBatches.add(finished.outcome(), batch, core.firstHeldSeq());
         // The batch has changed the state, but the core does not know yet that this state needs confirmation. Put that
@@ -532,6 +546,10 @@ public final class ReplicaDriver {
                             PromiseSealer.outcomeEntry(finished.outcome().get())));
             mayHaveUnsyncedOutcome = true;
         }
+    }
+
+    /** Reports the work and the duration of the batch to the core, which paces clients and extends its timeouts. */
+    private void reportCost(Effect.Execute batch) {
         if (batch.knownOutcome().isEmpty()) {
             operationRunner.measuredWork().ifPresent(this::handle);
         }
@@ -539,6 +557,10 @@ public final class ReplicaDriver {
         if (millis >= Input.LongExecution.MILLIS_MIN) {
             handle(new Input.LongExecution(batch.seq(), millis));
         }
+    }
+
+    /** Notifies the listener, which also compares the outcome's checksum with that of any earlier execution of the batch. */
+    private void notifyListener(Effect.Execute batch, BatchRunner.Finished finished) {
         if (batch.calls().stream().anyMatch(call -> call.client() >= Administrators.FIRST_ID)) {
             dependencies.listener().onVersionsMayHaveChanged();
         }
@@ -548,9 +570,17 @@ public final class ReplicaDriver {
         if (!batch.isNull() && !dependencies.listener().onBatchExecuted(batch, unchained)) {
             handle(new Input.OutcomeDiffered(batch.seq()));
         }
+    }
+
+    /** Lets queued reads see the position and time of the batch, and marks its clients as active for the read budget. */
+    private void advanceReads(Effect.Execute batch) {
         executedSeq = batch.seq();
         agreedTimeMillis = batch.timeMillis();
         batch.calls().forEach(call -> readThrottle.markActive(call.client()));
+    }
+
+    /** Passes the results to the core, which then replies and may take a checkpoint. */
+    private void returnResultsToCore(Effect.Execute batch, Input.Executed executed) {
         dependencies.listener().onStageEntered(batch.seq(), Stage.REPLY);
         boolean hasUnconfirmedJar = settings.needsCheckpointBeforeJarChange();
         if (hasUnconfirmedJar) {
@@ -562,9 +592,9 @@ public final class ReplicaDriver {
             // journal's records, a later rollback could execute those batches again, and the replica could compute and
             // vote for a different outcome (rule: outcome before vote).
             mayHaveUnsyncedOutcome = false;
-            dependencies.journal().append(List::of, () -> handle(finished.executed()));
+            dependencies.journal().append(List::of, () -> handle(executed));
         } else {
-            handle(finished.executed());
+            handle(executed);
         }
     }
 
