@@ -82,7 +82,7 @@ final class ParsedJson {
         return text != null ? text : new String(utf8, from, to - from, StandardCharsets.UTF_8);
     }
 
-    /** Returns whether the text is equal to this one and consists of ASCII characters. */
+    /** Returns whether the text equals the argument and consists of ASCII characters. */
     boolean isAscii(String expected) {
         if (to - from != expected.length()) {
             return false;

@@ -1,2 +1,2 @@
-/** Measures services of the kind that users write: the registry example and two banks. */
+/** Measures the registry example and two banks, which resemble the services that users write. */
 package io.pbft.benchmarks.registry;
