@@ -79,6 +79,10 @@ final class ParsedJson {
 
     /** Returns the content of a string, or the input of a number or literal. */
     String text() {
+        if (from == to) {
+            // A service that tests text == "" must get the same result as in earlier releases.
+            return "";
+        }
         return text != null ? text : new String(utf8, from, to - from, StandardCharsets.UTF_8);
     }
 
