@@ -1,5 +1,6 @@
 package io.pbft.checkpoint.durable;
 
+import io.pbft.checkpoint.StorageFailure;
 import io.pbft.crypto.Bytes;
 import java.util.Map;
 import java.util.TreeMap;
@@ -43,10 +44,18 @@ final class DurableGaps {
         }
         // The last gap of a keyspace ends at the next keyspace.
         Bytes[] end = {Bytes.wrap(new byte[] {(byte) (key.get(0) + 1)})};
-        durableState.scan(key.slice(0, 1), key, (next, value) -> {
-            end[0] = next;
-            return false;
-        });
+        try {
+            durableState.scan(key.slice(0, 1), key, (next, value) -> {
+                end[0] = next;
+                return false;
+            });
+        } catch (StorageFailure failure) {
+            if (!failure.isDamageOf(StorageFailure.Part.STATE)) {
+                throw failure;
+            }
+            // A read does not need the key index, so it leaves a corrupt record to the scrub.
+            return;
+        }
         if (startByEnd.size() == GAPS_MAX) {
             startByEnd.clear();
         }

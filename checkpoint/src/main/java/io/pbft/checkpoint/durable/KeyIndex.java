@@ -169,11 +169,12 @@ final class KeyIndex {
         Bytes wanted = IndexKeys.firstPartKey(group, prefix);
         Bytes start = IndexKeys.firstPartKey(group, first);
         try (Cursor<ByteBuffer> cursor = table.openCursor(txn)) {
-            for (boolean found = cursor.get(keyBuffer.of(start), GetOp.MDB_SET_RANGE); found; found = cursor.next()) {
+            for (boolean found = seek(cursor, start); found; found = cursor.next()) {
                 recordsScanned++;
                 Bytes stored = LmdbEnvironment.copyToBytes(cursor.key());
                 // Check even the record that ends the scan, because a corrupt key could end it too early.
                 Bytes key = requireKeyOf(stored, cursor.val());
+                requireOrder(stored, stored.compareTo(start) >= 0);
                 if (!stored.startsWith(wanted)) {
                     break;
                 }
@@ -187,6 +188,27 @@ final class KeyIndex {
             }
         }
         return true;
+    }
+
+    /**
+     * Moves to the first record at or after {@code start}, and returns whether it exists. A corrupt key can misdirect LMDB's
+     * search, so this also verifies the preceding record. Two intact neighbors around the start prove the position.
+     */
+    private boolean seek(Cursor<ByteBuffer> cursor, Bytes start) {
+        boolean hasPredecessor = cursor.get(keyBuffer.of(start), GetOp.MDB_SET_RANGE) ? cursor.prev() : cursor.last();
+        if (!hasPredecessor) {
+            return cursor.first();
+        }
+        Bytes stored = LmdbEnvironment.copyToBytes(cursor.key());
+        requireKeyOf(stored, cursor.val());
+        requireOrder(stored, stored.compareTo(start) < 0);
+        return cursor.next();
+    }
+
+    private void requireOrder(Bytes stored, boolean isInOrder) {
+        if (!isInOrder) {
+            throw env.corruptionFailure("key " + stored + " of the key index", "a search reached it out of order");
+        }
     }
 
     long recordsScanned() {
