@@ -38,13 +38,18 @@ class ReleasedJournalTest {
         assertThat(ClusterFixture.run("backup", "--dir", dir, "--id", 0, backup))
                 .contains("Its journal adds");
         List<Object> export = new ArrayList<>(List.of("export", "--dir", dir, "--backup", backup));
-        if (Files.exists(temp.resolve("jars"))) {
-            export.add("--replay-service=" + temp.resolve("jars"));
+        for (Path jars : List.of(temp.resolve("jars"), replica.resolve("kept-jars"))) {
+            if (Files.exists(jars)) {
+                export.add("--replay-service=" + jars);
+            }
         }
         CommandRun limited = CommandRun.of(
                 Stream.concat(export.stream(), Stream.of("--replay-until=0")).toArray());
         assertThat(limited.out())
-                .containsAnyOf(version < 7 ? new String[] {"greeting", "epsilon"} : new String[] {"zeta"})
+                .containsAnyOf(
+                        version < 7
+                                ? new String[] {"greeting", "epsilon"}
+                                : new String[] {version == 7 ? "zeta" : "during-build"})
                 .doesNotContain("last-before-kill");
         assertThat(limited.err()).contains("is left out");
 
