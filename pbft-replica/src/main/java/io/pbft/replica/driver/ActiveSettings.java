@@ -63,7 +63,10 @@ final class ActiveSettings {
     private final QuotaTable quotas = new QuotaTable();
     private volatile StoredSettings storedSettings;
 
-    /** Whether checkpoints contain the settings, which they do from their first change, quota or activation. */
+    /**
+     * Whether the state has an entry for the settings. The first change of a setting or quota creates it, and so does the
+     * activation of the layer checks. A pinned jar or a feature level causes the entry to be written regardless of this flag.
+     */
     private boolean isStored;
 
     /** The value of {@link SystemEntry#NEXT_TIMER}. */

@@ -232,7 +232,10 @@ public final class Registry implements RegistryView {
         return history.currentNumber();
     }
 
-    /** Returns the keys of all active nodes, learners and recovery agents, for the verifier and the transport. */
+    /**
+     * Returns the keys of all active clients, administrators, learners and recovery agents, for the verifier and the
+     * transport.
+     */
     public Map<Integer, PublicKey> activeKeys() {
         TreeMap<Integer, PublicKey> keys = new TreeMap<>();
         executor.currentRegistrations(0).stream()

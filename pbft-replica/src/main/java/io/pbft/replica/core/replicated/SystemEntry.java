@@ -72,7 +72,7 @@ public enum SystemEntry {
         DROPPED,
         /** A successor copies the entry. A restore drops it, because the restored cluster has different clients. */
         COPIED,
-        /** A successor and a restore both copy the entry. */
+        /** A successor copies the entry, and so does the new cluster that {@code pbft restore} creates from a backup. */
         COPIED_ALSO_BY_RESTORE,
         /** A successor copies the entry if the rest of its key is empty or names an organization that continues. */
         COPIED_IF_ORGANIZATION_CONTINUES,

@@ -415,7 +415,8 @@ public final class RequestQueue {
 
     /**
      * Selects the requests for the next batch round-robin and marks them as proposed. The result is never empty if an
-     * unsettled, unproposed request exists, its client is not paused, and nothing is in flight.
+     * unsettled, unproposed request exists, nothing is in flight, and {@link ClientPacing} has not paused the request's
+     * client for its expensive calls.
      */
     public List<Signed<Request>> takeBatch(int operationsMax, int bytesMax, ClientTable table) {
         List<Signed<Request>> taken = new ArrayList<>();
