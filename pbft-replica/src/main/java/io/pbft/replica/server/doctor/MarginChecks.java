@@ -41,7 +41,7 @@ final class MarginChecks {
                         : "Replicas " + holders + " report evidence, which could not be verified here.",
                 "Check the proof with: pbft verify --config D/cluster.json D/replica-" + holders.get(0)
                         + "/evidence/FILE. If it is valid, treat the machine as compromised and run"
-                        + " pbft member replace. Then move the proof out of the directory."));
+                        + " pbft member replace. The replacement clears this finding."));
     }
 
     private static Finding finding(Verdict verdict) {
