@@ -31,7 +31,7 @@ final class LearnerHaltReporter implements Runnable {
         }
         for (Finding finding : LearnerChecks.of(active.quorum(), session.probe(active))) {
             if (finding.code().equals(Finding.Kind.REPLICA_HALTED.name()) && printed.add(finding)) {
-                err.println("Warning: " + finding.what() + " " + finding.how() + " " + finding.todo());
+                err.println("Note: " + finding.what() + " " + finding.how() + " " + finding.todo());
                 err.flush();
             }
         }
