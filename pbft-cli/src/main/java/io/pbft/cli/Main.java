@@ -36,7 +36,7 @@ public final class Main {
             return;
         }
         if (typed.length == 0 || !typed[0].equals("replica")) {
-            spawnWithoutTheJdkHelper();
+            avoidJdkSpawnHelper();
         }
         ownsProcess = true;
         int exit = Exit.UNREACHABLE;
@@ -54,7 +54,7 @@ public final class Main {
      * By default, Java creates processes through a helper program in the JDK, which rejects this JVM once the JDK has
      * been updated. A replica keeps the default, because it depends on no child process and forking a large heap is slow.
      */
-    private static void spawnWithoutTheJdkHelper() {
+    private static void avoidJdkSpawnHelper() {
         System.getProperties().putIfAbsent("jdk.lang.Process.launchMechanism", "FORK");
     }
 

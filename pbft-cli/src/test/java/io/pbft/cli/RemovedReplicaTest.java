@@ -77,7 +77,7 @@ class RemovedReplicaTest {
         ClusterHealth picture = LocalAdminClient.get(server.adminPort(), "/cluster", PATIENCE, ClusterHealth.class);
         assertThat(picture.headline()).contains("removed from the cluster");
         assertThat(picture.findings()).extracting(Finding::code).containsExactly("REPLICA_REMOVED");
-        assertThat(picture.replicas().get(0).news().notReady()).isEqualTo("it was removed from the cluster");
+        assertThat(picture.replicas().get(0).report().notReady()).isEqualTo("it was removed from the cluster");
         assertThat(LocalAdminClient.isHealthy(server.adminPort(), "/health/ready", PATIENCE))
                 .isFalse();
     }

@@ -657,8 +657,8 @@ final class ClientLoop implements Network.Listener, Following.SubscriptionContro
             send(spread.to(), new SpreadRequest(signRequest(spread.request())));
         } else if (effect instanceof Effect.SendUnsigned send) {
             network.send(send.to(), Bytes.wrap(Codec.encode(send.message())));
-        } else if (effect instanceof Effect.DiscardSignedRequest forget) {
-            signedRequests.remove(forget.firstNumber());
+        } else if (effect instanceof Effect.DiscardSignedRequest discard) {
+            signedRequests.remove(discard.firstNumber());
         } else if (effect instanceof Effect.CompleteOperation complete) {
             calls.complete(complete.ticket(), complete.reply());
         } else if (effect instanceof Effect.CompleteRead complete) {

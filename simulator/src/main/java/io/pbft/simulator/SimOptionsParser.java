@@ -179,7 +179,7 @@ final class SimOptionsParser {
     }
 
     private static OptionError unknownOption(String word, String name) {
-        String meant = switch (name.replaceFirst("^-+", "")) {
+        String intended = switch (name.replaceFirst("^-+", "")) {
             case "n", "f", "nodes" -> "--replicas";
             case "c" -> "--clients";
             case "s" -> "--seed";
@@ -195,7 +195,7 @@ final class SimOptionsParser {
         return new OptionError(
                 word,
                 "is not an option of a simulated run"
-                        + Spelling.suggestion(meant, known).orElse(". See pbft sim --help"));
+                        + Spelling.suggestion(intended, known).orElse(". See pbft sim --help"));
     }
 
     private void parseOption(String name, String value) {

@@ -45,8 +45,8 @@ final class HandshakeLimiter {
     Incident acquire(InetAddress address) {
         synchronized (lock) {
             int present = slotsByAddress.getOrDefault(address, 0);
-            long places = (authenticatedAddresses.contains(address) ? 2L : 1L) * admissionLimits.handshakesMax();
-            if (slotsInUse >= places && !replicaAddresses.contains(address)) {
+            long slotsMax = (authenticatedAddresses.contains(address) ? 2L : 1L) * admissionLimits.handshakesMax();
+            if (slotsInUse >= slotsMax && !replicaAddresses.contains(address)) {
                 rejectedCount++;
                 return Incident.REFUSED_HANDSHAKES_FULL;
             }

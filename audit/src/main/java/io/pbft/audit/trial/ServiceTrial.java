@@ -122,8 +122,8 @@ public final class ServiceTrial {
                     fireWaitingTimers(ended.isPresent());
                 }
             }
-        } catch (MissingJarError | StorageFailure notTheJar) {
-            throw notTheJar;
+        } catch (MissingJarError | StorageFailure hostFailure) {
+            throw hostFailure;
         } catch (IncompatibleJarException e) {
             fault("INCOMPATIBLE", String.valueOf(e.getMessage()));
         } catch (OutOfMemoryError e) {
@@ -386,8 +386,8 @@ public final class ServiceTrial {
                 json.put("rowsAndTimers", count);
                 report.line("  data", count + " rows and timers read");
             }
-        } catch (StorageFailure notTheJar) {
-            throw notTheJar;
+        } catch (StorageFailure hostFailure) {
+            throw hostFailure;
         } catch (RuntimeException e) {
             fault("DATA", describe(e));
         }

@@ -70,20 +70,20 @@ final class CorruptRecordRefetcher {
         return refetchCounts;
     }
 
-    void reportCorrupt(Collection<CorruptRecordId> places) {
-        if (addPending(places)) {
+    void reportCorrupt(Collection<CorruptRecordId> records) {
+        if (addPending(records)) {
             rebuildLocally();
         }
     }
 
-    private boolean addPending(Collection<CorruptRecordId> places) {
+    private boolean addPending(Collection<CorruptRecordId> records) {
         boolean more = false;
-        for (CorruptRecordId place : places) {
-            if (pending.add(place)) {
+        for (CorruptRecordId record : records) {
+            if (pending.add(record)) {
                 LOG.warn(
                         "{} is damaged at {}. Refetching it. Check the disk's health",
                         env.dataFile(),
-                        place.describe());
+                        record.describe());
                 refetchCounts = new LmdbStateStore.RefetchCounts(refetchCounts.found() + 1, refetchCounts.refetched());
                 more = true;
             }
@@ -142,10 +142,10 @@ final class CorruptRecordRefetcher {
                         StoredCheckpoint current = tables.checkpoints(old).current();
                         StoredTree tree = tables.tree(old);
                         seq[0] = current.seq();
-                        for (CorruptRecordId place : pending) {
+                        for (CorruptRecordId record : pending) {
                             try {
-                                rebuild(txn, tree, current.root(), place);
-                                whole.add(place);
+                                rebuild(txn, tree, current.root(), record);
+                                whole.add(record);
                             } catch (CorruptRecord first) {
                                 missing.put(first.path(), first.digest());
                             }
@@ -163,15 +163,15 @@ final class CorruptRecordRefetcher {
     }
 
     /** Rebuilds a record or finds it intact. Throws for the first record on its path that only peers can provide. */
-    private void rebuild(Txn<ByteBuffer> txn, StoredTree tree, NodeRef root, CorruptRecordId place) {
-        switch (place.kind()) {
-            case BLOCK -> tables.nodeLog().rewriteBlock(txn, place.id().getLong(0));
-            case NODE -> tree.verifiedContent(root, place.id());
+    private void rebuild(Txn<ByteBuffer> txn, StoredTree tree, NodeRef root, CorruptRecordId record) {
+        switch (record.kind()) {
+            case BLOCK -> tables.nodeLog().rewriteBlock(txn, record.id().getLong(0));
+            case NODE -> tree.verifiedContent(root, record.id());
             case ENTRY -> {
-                Bytes path = tree.pathOf(root, place.id());
+                Bytes path = tree.pathOf(root, record.id());
                 if (path != null) {
                     tree.verifiedContent(root, path);
-                    tables.keyIndex().add(txn, place.id());
+                    tables.keyIndex().add(txn, record.id());
                 }
             }
         }

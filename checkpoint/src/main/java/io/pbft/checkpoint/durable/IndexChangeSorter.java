@@ -44,7 +44,7 @@ final class IndexChangeSorter implements AutoCloseable {
     /** Receives the sorted changes. */
     interface Sink {
         /** Receives a change. A null {@code record} is a deletion. */
-        void accept(Bytes place, @Nullable Bytes record);
+        void accept(Bytes key, @Nullable Bytes record);
     }
 
     private final Path spillFile;
@@ -71,10 +71,10 @@ final class IndexChangeSorter implements AutoCloseable {
     }
 
     /** Adds a change. A null {@code record} is a deletion. Each key may be added only once. */
-    void add(Bytes place, @Nullable Bytes record) {
-        currentRun.put(place, Optional.ofNullable(record));
+    void add(Bytes key, @Nullable Bytes record) {
+        currentRun.put(key, Optional.ofNullable(record));
         changeCount++;
-        runBytes += BYTES_PER_CHANGE + place.size() + (record == null ? 0 : record.size());
+        runBytes += BYTES_PER_CHANGE + key.size() + (record == null ? 0 : record.size());
         if (runBytes >= runBytesMax) {
             spill();
         }
@@ -111,19 +111,19 @@ final class IndexChangeSorter implements AutoCloseable {
         runBytes = 0;
     }
 
-    private static void write(DataOutputStream out, Bytes place, @Nullable Bytes record) throws IOException {
-        out.writeInt(checksum(place, record));
-        out.writeShort(place.size());
-        out.write(place.toByteArray());
+    private static void write(DataOutputStream out, Bytes key, @Nullable Bytes record) throws IOException {
+        out.writeInt(checksum(key, record));
+        out.writeShort(key.size());
+        out.write(key.toByteArray());
         out.writeInt(record == null ? DELETION_MARKER : record.size());
         if (record != null) {
             out.write(record.toByteArray());
         }
     }
 
-    private static int checksum(Bytes place, @Nullable Bytes record) {
+    private static int checksum(Bytes key, @Nullable Bytes record) {
         CRC32C crc = new CRC32C();
-        place.addTo(crc);
+        key.addTo(crc);
         crc.update(record == null ? 0 : 1);
         if (record != null) {
             record.addTo(crc);
@@ -134,7 +134,7 @@ final class IndexChangeSorter implements AutoCloseable {
     /** Passes all changes to the sink in ascending key order. May be called only once. */
     void forEach(Sink sink) {
         if (channel == null) {
-            currentRun.forEach((place, record) -> sink.accept(place, record.orElse(null)));
+            currentRun.forEach((key, record) -> sink.accept(key, record.orElse(null)));
             return;
         }
         spill();

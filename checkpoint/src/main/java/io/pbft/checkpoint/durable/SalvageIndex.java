@@ -90,24 +90,24 @@ final class SalvageIndex implements LogSalvage.Sink, AutoCloseable {
         nodeCount += put(digestKey(digest), offset << LENGTH_BITS | size) ? 1 : 0;
     }
 
-    private boolean put(long digest, long place) {
+    private boolean put(long digest, long location) {
         int slot = findSlot(digest);
         boolean isNew = fileLocations[slot] == 0;
         if (isNew) {
             digestKeys[slot] = digest;
-            fileLocations[slot] = place;
+            fileLocations[slot] = location;
         }
         return isNew;
     }
 
     private void grow() {
         long[] digestsBefore = digestKeys;
-        long[] placesBefore = fileLocations;
+        long[] locationsBefore = fileLocations;
         digestKeys = new long[2 * digestsBefore.length];
-        fileLocations = new long[2 * placesBefore.length];
-        for (int i = 0; i < placesBefore.length; i++) {
-            if (placesBefore[i] != 0) {
-                put(digestsBefore[i], placesBefore[i]);
+        fileLocations = new long[2 * locationsBefore.length];
+        for (int i = 0; i < locationsBefore.length; i++) {
+            if (locationsBefore[i] != 0) {
+                put(digestsBefore[i], locationsBefore[i]);
             }
         }
     }
@@ -128,15 +128,15 @@ final class SalvageIndex implements LogSalvage.Sink, AutoCloseable {
     /** Returns a candidate for this digest, which the caller must verify, or null if there is none. */
     @Nullable
     Bytes find(Digest digest) throws IOException {
-        long place = fileLocations[findSlot(digestKey(digest))];
-        if (place == 0) {
+        long location = fileLocations[findSlot(digestKey(digest))];
+        if (location == 0) {
             return null;
         }
-        ByteBuffer content = ByteBuffer.allocate((int) (place & (1 << LENGTH_BITS) - 1));
+        ByteBuffer content = ByteBuffer.allocate((int) (location & (1 << LENGTH_BITS) - 1));
         if (!content.hasRemaining()) {
-            return logSalvage.patchedContent(place >>> LENGTH_BITS);
+            return logSalvage.patchedContent(location >>> LENGTH_BITS);
         }
-        file.read(place >>> LENGTH_BITS, content);
+        file.read(location >>> LENGTH_BITS, content);
         return Bytes.wrap(content.array());
     }
 

@@ -34,7 +34,7 @@ import org.jspecify.annotations.Nullable;
 final class WriteOverlay implements State {
     /** The last durable checkpoint. */
     interface DurableState {
-        Optional<Bytes> get(Bytes place);
+        Optional<Bytes> get(Bytes treeKey);
 
         /**
          * Passes the entries with a prefix to the sink in key order, from {@code first} until it returns false. A value is
@@ -178,13 +178,13 @@ final class WriteOverlay implements State {
         int slot = Math.floorMod(hash, durableReads.length);
         DurableRead read = durableReads[slot];
         if (read == null || !read.key().equals(key)) {
-            Bytes place = StateTree.prefixedKey(StateTree.APPLICATION_KEYSPACE, key);
-            if (durableGaps.contains(place)) {
+            Bytes treeKey = StateTree.prefixedKey(StateTree.APPLICATION_KEYSPACE, key);
+            if (durableGaps.contains(treeKey)) {
                 return Optional.empty();
             }
-            read = new DurableRead(key.compact(), durableState.get(place));
+            read = new DurableRead(key.compact(), durableState.get(treeKey));
             if (read.value().isEmpty()) {
-                durableGaps.onAbsent(place);
+                durableGaps.onAbsent(treeKey);
             }
             boolean small = read.value().map(Bytes::size).orElse(0) <= StateTree.INLINE_VALUE_BYTES_MAX;
             durableReads[slot] = small ? read : null;
@@ -284,8 +284,8 @@ final class WriteOverlay implements State {
         }
 
         @Override
-        public boolean test(Bytes place, Supplier<Bytes> value) {
-            Bytes key = StateTree.stripKeyspace(place);
+        public boolean test(Bytes treeKey, Supplier<Bytes> value) {
+            Bytes key = StateTree.stripKeyspace(treeKey);
             visitPendingBefore(key);
             if (shouldContinue() && !pendingKeys.containsKey(key)) {
                 addResult(key, value.get());

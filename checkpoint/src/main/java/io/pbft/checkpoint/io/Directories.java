@@ -73,8 +73,8 @@ public final class Directories {
     public static TreeMap<Integer, Path> quarantinedCopies(Path dir) throws IOException {
         Pattern name = Pattern.compile(Pattern.quote(dir.getFileName() + QUARANTINE_SUFFIX) + "(?:-([0-9]{1,9}))?");
         TreeMap<Integer, Path> found = new TreeMap<>();
-        try (DirectoryStream<Path> beside = Files.newDirectoryStream(dir.resolveSibling("."))) {
-            for (Path file : beside) {
+        try (DirectoryStream<Path> siblings = Files.newDirectoryStream(dir.resolveSibling("."))) {
+            for (Path file : siblings) {
                 Matcher matcher = name.matcher(file.getFileName().toString());
                 if (matcher.matches()) {
                     found.put(matcher.group(1) == null ? 1 : Integer.parseInt(matcher.group(1)), file);

@@ -175,14 +175,14 @@ public final class IntegrityCheckReader implements AutoCloseable {
     /** Probes the block size. If any probe succeeds, a failed read is a media error and not an alignment error. */
     private boolean anyProbeSucceeds(DirectReads from) throws IOException {
         long last = Math.max(0, size() - 1);
-        for (long place : new long[] {0, last / 2, last}) {
+        for (long position : new long[] {0, last / 2, last}) {
             try {
-                readBlocks(from, place, ByteBuffer.allocate(1));
+                readBlocks(from, position, ByteBuffer.allocate(1));
                 return true;
             } catch (ClosedChannelException e) {
                 throw e;
             } catch (IOException e) {
-                LOG.debug("{}: a direct read of {} bytes at {} failed", path, alignmentBytes, place, e);
+                LOG.debug("{}: a direct read of {} bytes at {} failed", path, alignmentBytes, position, e);
             }
         }
         return false;

@@ -33,10 +33,10 @@ public final class UninterruptibleFile implements AutoCloseable {
     }
 
     public static UninterruptibleFile open(Path path, OpenOption... options) throws IOException {
-        OpenOption[] again = Arrays.stream(options)
+        OpenOption[] reopenOptions = Arrays.stream(options)
                 .filter(option -> option != StandardOpenOption.CREATE)
                 .toArray(OpenOption[]::new);
-        return new UninterruptibleFile(path, FileChannel.open(path, options), again);
+        return new UninterruptibleFile(path, FileChannel.open(path, options), reopenOptions);
     }
 
     /** Performs one read, which may not fill {@code to}. Returns -1 at the end of the file. */
@@ -55,11 +55,11 @@ public final class UninterruptibleFile implements AutoCloseable {
 
     /** Writes all of {@code from}. */
     public void write(ByteBuffer from, long at) throws IOException {
-        long place = at;
+        long position = at;
         while (from.hasRemaining()) {
             int begin = from.position();
-            long next = place;
-            place += runUninterruptibly(open -> open.write(from.position(begin), next));
+            long next = position;
+            position += runUninterruptibly(open -> open.write(from.position(begin), next));
         }
     }
 

@@ -348,10 +348,10 @@ final class JournalScan {
                 }
             }
         }
-        for (JournalEntry place : group.corruptEntries()) {
-            highestSeq = Math.max(highestSeq, TruncationRules.supersededAtSeq(place));
+        for (JournalEntry corrupt : group.corruptEntries()) {
+            highestSeq = Math.max(highestSeq, TruncationRules.supersededAtSeq(corrupt));
             unclassifiedProblems.add(new UnclassifiedProblem(
-                    segment, path, number, place.describe() + " is damaged", Optional.of(place)));
+                    segment, path, number, corrupt.describe() + " is damaged", Optional.of(corrupt)));
         }
         if (group.restUnreadable()) {
             addUnclassifiedProblem(segment, path, "group " + number + " is damaged");
@@ -391,7 +391,7 @@ final class JournalScan {
         for (UnclassifiedProblem suspect : unclassifiedProblems) {
             boolean harmless = suspect.segment() < oldestSegment
                     || suspect.entryKey()
-                            .filter(place -> isSuperseded(place, suspect.group()))
+                            .filter(corrupt -> isSuperseded(corrupt, suspect.group()))
                             .isPresent();
             damages.add(new Problem(suspect.file(), suspect.description(), harmless));
         }
@@ -404,8 +404,8 @@ final class JournalScan {
         return damages;
     }
 
-    private boolean isSuperseded(JournalEntry place, long group) {
-        Long later = entries.get(place);
+    private boolean isSuperseded(JournalEntry corrupt, long group) {
+        Long later = entries.get(corrupt);
         if (later != null && later > group) {
             return true;
         }
@@ -415,7 +415,7 @@ final class JournalScan {
                 .values()
                 .forEach(seq -> TruncationRules.highestDeletedSeqByKind(seq)
                         .forEach((kind, limit) -> limits.merge(kind, limit, Math::max)));
-        return place.seq() <= limits.getOrDefault(place.kind(), -1L);
+        return corrupt.seq() <= limits.getOrDefault(corrupt.kind(), -1L);
     }
 
     private JournalFormat format() {

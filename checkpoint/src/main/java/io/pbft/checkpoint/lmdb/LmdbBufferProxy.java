@@ -94,11 +94,11 @@ public final class LmdbBufferProxy extends BufferProxy<ByteBuffer> {
     }
 
     private ByteBuffer window(long number) {
-        int place = Math.floorMod(number, WINDOW_CACHE_SIZE);
-        AddressWindow window = windowCache[place];
+        int slot = Math.floorMod(number, WINDOW_CACHE_SIZE);
+        AddressWindow window = windowCache[slot];
         if (window == null || window.number() != number) {
             window = new AddressWindow(number, MEMORY_IO.newDirectByteBuffer(number << WINDOW_BITS, Integer.MAX_VALUE));
-            windowCache[place] = window;
+            windowCache[slot] = window;
         }
         return window.memory();
     }

@@ -421,8 +421,8 @@ public final class LmdbEnvironment implements AutoCloseable {
     }
 
     /** Creates the failure for corruption that a read detected. */
-    public StorageFailure corruptionFailure(String place, String detail) {
-        return corruptionFailure(dataFile(), displayName, place + ": " + detail);
+    public StorageFailure corruptionFailure(String location, String detail) {
+        return corruptionFailure(dataFile(), displayName, location + ": " + detail);
     }
 
     /** Creates the failure for corruption, from a description of its place and kind. */

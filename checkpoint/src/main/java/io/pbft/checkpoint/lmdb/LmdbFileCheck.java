@@ -179,9 +179,9 @@ public final class LmdbFileCheck {
             return;
         }
         try (IntegrityCheckReader open = IntegrityCheckReader.openCached(file)) {
-            LmdbFileCheck look = new LmdbFileCheck(open, values);
+            LmdbFileCheck check = new LmdbFileCheck(open, values);
             runCheck(() -> {
-                look.checkAll(look.newestMetaPage());
+                check.checkAll(check.newestMetaPage());
                 return true;
             });
         }
@@ -207,22 +207,22 @@ public final class LmdbFileCheck {
     public static PartialResult checkPartially(
             IntegrityCheckReader file, long transaction, String tree, Bytes after, int leaves, RecordCheck values)
             throws IOException, CorruptionException {
-        LmdbFileCheck look = new LmdbFileCheck(file, values);
+        LmdbFileCheck check = new LmdbFileCheck(file, values);
         PartialScope wanted = new PartialScope(tree, after, leaves);
-        look.partialScope = wanted;
-        boolean looked = runCheck(() -> {
-            Optional<ByteBuffer> meta = look.metaPageOf(transaction);
+        check.partialScope = wanted;
+        boolean checked = runCheck(() -> {
+            Optional<ByteBuffer> meta = check.metaPageOf(transaction);
             if (meta.isPresent()) {
-                look.initFromMeta(meta.get());
-                look.walk(TreeDescriptor.read(meta.get(), META_MAIN_TREE_OFFSET), LeafKind.TREES, "its trees");
+                check.initFromMeta(meta.get());
+                check.walk(TreeDescriptor.read(meta.get(), META_MAIN_TREE_OFFSET), LeafKind.TREES, "its trees");
             }
             return meta.isPresent();
         });
-        if (!looked) {
+        if (!checked) {
             return new PartialResult(Optional.of(after), false);
         }
         return new PartialResult(
-                wanted.stoppedEarly ? Optional.of(wanted.lastKey) : Optional.empty(), look.hasOversizedValue);
+                wanted.stoppedEarly ? Optional.of(wanted.lastKey) : Optional.empty(), check.hasOversizedValue);
     }
 
     /**
@@ -232,11 +232,11 @@ public final class LmdbFileCheck {
      */
     public static boolean checkPages(IntegrityCheckReader file, long transaction)
             throws IOException, CorruptionException {
-        LmdbFileCheck look = new LmdbFileCheck(file, null);
+        LmdbFileCheck check = new LmdbFileCheck(file, null);
         return runCheck(() -> {
-            Optional<ByteBuffer> meta = look.metaPageOf(transaction);
+            Optional<ByteBuffer> meta = check.metaPageOf(transaction);
             if (meta.isPresent()) {
-                look.checkAll(meta.get());
+                check.checkAll(meta.get());
             }
             return meta.isPresent();
         });
@@ -244,10 +244,10 @@ public final class LmdbFileCheck {
 
     /** Returns the ID of the last transaction in a file that is not being written. */
     public static long lastTransactionId(IntegrityCheckReader file) throws IOException, CorruptionException {
-        LmdbFileCheck look = new LmdbFileCheck(file, null);
+        LmdbFileCheck check = new LmdbFileCheck(file, null);
         long[] number = new long[1];
         runCheck(() -> {
-            number[0] = look.newestMetaPage().getLong(META_TRANSACTION_OFFSET);
+            number[0] = check.newestMetaPage().getLong(META_TRANSACTION_OFFSET);
             return true;
         });
         return number[0];
@@ -256,9 +256,9 @@ public final class LmdbFileCheck {
     /** Returns the end of the committed pages in a checked file that is not being written. */
     static long committedBytes(Path file) throws IOException, CorruptionException {
         try (IntegrityCheckReader open = IntegrityCheckReader.openCached(file)) {
-            LmdbFileCheck look = new LmdbFileCheck(open, null);
-            long pages = look.newestMetaPage().getLong(META_LAST_PAGE_OFFSET) + 1;
-            return pages * look.pageBytes;
+            LmdbFileCheck check = new LmdbFileCheck(open, null);
+            long pages = check.newestMetaPage().getLong(META_LAST_PAGE_OFFSET) + 1;
+            return pages * check.pageBytes;
         }
     }
 
@@ -267,9 +267,9 @@ public final class LmdbFileCheck {
     }
 
     /** Runs a check and reports truncated or unreadable data as corruption. */
-    private static boolean runCheck(CheckAction look) throws IOException, CorruptionException {
+    private static boolean runCheck(CheckAction check) throws IOException, CorruptionException {
         try {
-            return look.run();
+            return check.run();
         } catch (EOFException e) {
             throw new CorruptionException("it ends early");
         } catch (IntegrityCheckReader.UnreadableException e) {
@@ -342,20 +342,20 @@ public final class LmdbFileCheck {
     }
 
     private void requireValidMetaPage(ByteBuffer meta, int number) throws CorruptionException {
-        String place = "page " + number;
+        String location = "page " + number;
         require(
                 meta.getInt(META_MAGIC_OFFSET) == META_MAGIC && meta.getInt(META_MAGIC_OFFSET + 4) == META_VERSION,
-                place,
+                location,
                 "it is not an LMDB meta page");
         require(
                 meta.getLong(0) == number && meta.getShort(10) == LmdbPage.META_FLAG,
-                place,
+                location,
                 "its page header is wrong");
-        require(meta.getInt(META_PAGE_BYTES_OFFSET) == pageBytes, place, "the size of pages is wrong");
+        require(meta.getInt(META_PAGE_BYTES_OFFSET) == pageBytes, location, "the size of pages is wrong");
         require(
                 (TreeDescriptor.read(meta, META_FREE_TREE_OFFSET).flags() & 0xff) == INTEGER_KEYS_FLAG
                         && TreeDescriptor.read(meta, META_MAIN_TREE_OFFSET).flags() == 0,
-                place,
+                location,
                 "the kind of keys is wrong");
     }
 
@@ -490,30 +490,30 @@ public final class LmdbFileCheck {
      * happens in its free list. All these pages are freed with the value, so they must belong to it exclusively.
      */
     private long walkOverflow(long number, int size) throws IOException, CorruptionException {
-        String place = "page " + number;
+        String location = "page " + number;
         long needed = (LmdbPage.HEADER_BYTES + (long) size + pageBytes - 1) / pageBytes;
-        require(size >= 0 && isWithinFile(number, needed), place, "there is no such page");
+        require(size >= 0 && isWithinFile(number, needed), location, "there is no such page");
         ByteBuffer head = read(number * pageBytes, LmdbPage.HEADER_BYTES);
         long overflowPages = head.getInt(12) & 0xffff_ffffL;
         require(
                 head.getLong(0) == number && head.getShort(10) == LmdbPage.OVERFLOW_FLAG && overflowPages >= needed,
-                place,
+                location,
                 "it is not the first overflow page of its value");
         markUsed(number, overflowPages);
         hasOversizedValue |= overflowPages > needed;
         return overflowPages;
     }
 
-    private void markFreePages(ByteBuffer list, String place) throws CorruptionException {
-        require(list.remaining() >= Long.BYTES, place, "a free list is truncated");
+    private void markFreePages(ByteBuffer list, String location) throws CorruptionException {
+        require(list.remaining() >= Long.BYTES, location, "a free list is truncated");
         long length = list.getLong();
-        require(length >= 0 && length <= list.remaining() / Long.BYTES, place, "a free list is truncated");
+        require(length >= 0 && length <= list.remaining() / Long.BYTES, location, "a free list is truncated");
         long before = Long.MAX_VALUE;
         for (long i = 0; i < length; i++) {
             long free = list.getLong();
             require(
                     free < before && free > 1 && free <= lastPage && !usedPages.get((int) free),
-                    place,
+                    location,
                     "page " + free + " is in use but also on the free list");
             usedPages.set((int) free);
             before = free;
@@ -527,12 +527,12 @@ public final class LmdbFileCheck {
 
     /** Marks pages as used, and fails if any of them already is. */
     private void markUsed(long number, long count) throws CorruptionException {
-        String place = "page " + number;
-        require(isWithinFile(number, count), place, "there is no such page");
+        String location = "page " + number;
+        require(isWithinFile(number, count), location, "there is no such page");
         int from = Math.toIntExact(number);
         int to = Math.toIntExact(number + count);
         int taken = usedPages.nextSetBit(from);
-        require(taken < 0 || taken >= to, place, "it is used twice");
+        require(taken < 0 || taken >= to, location, "it is used twice");
         usedPages.set(from, to);
     }
 
@@ -545,9 +545,9 @@ public final class LmdbFileCheck {
         return in.flip();
     }
 
-    static void require(boolean holds, String place, String problem) throws CorruptionException {
+    static void require(boolean holds, String location, String problem) throws CorruptionException {
         if (!holds) {
-            throw new CorruptionException(place + ": " + problem);
+            throw new CorruptionException(location + ": " + problem);
         }
     }
 }

@@ -281,18 +281,18 @@ public final class TreeInstall implements StateInstall {
             return Optional.empty();
         }
         long lost = 0;
-        List<String> places = new ArrayList<>();
+        List<String> descriptions = new ArrayList<>();
         for (Bytes path : paths) {
             ExpectedContent expected = missingNodes.get(path);
             if (expected == null) {
                 continue;
             }
             lost += expected.isNode() ? expected.entryCount() : 1;
-            if (places.size() < GAP_DESCRIPTIONS_MAX) {
-                places.add(expected.isNode() ? describeNode(path, expected.entryCount()) : describeValue(path));
+            if (descriptions.size() < GAP_DESCRIPTIONS_MAX) {
+                descriptions.add(expected.isNode() ? describeNode(path, expected.entryCount()) : describeValue(path));
             }
         }
-        return Optional.of(new Gap(lost, places));
+        return Optional.of(new Gap(lost, descriptions));
     }
 
     private static String describeNode(Bytes path, long below) {

@@ -209,10 +209,10 @@ public final class AdminSession extends AdminConnection implements KeyRotation.S
         Stream<StatusResult> remote = rows.stream().allMatch(row -> row.status() != null)
                 ? Stream.empty()
                 : probe(active).stream()
-                        .map(seen -> new StatusResult(
-                                seen.id(),
-                                seen.news() == null ? null : seen.news().status(),
-                                seen.problem()));
+                        .map(probe -> new StatusResult(
+                                probe.id(),
+                                probe.report() == null ? null : probe.report().status(),
+                                probe.problem()));
         return Stream.concat(rows.stream(), remote)
                 .filter(StatusResult::isServing)
                 .map(StatusResult::id)

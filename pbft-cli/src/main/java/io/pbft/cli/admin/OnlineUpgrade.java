@@ -86,10 +86,10 @@ final class OnlineUpgrade {
     }
 
     private boolean hasRestarted(int id) {
-        for (ProbeResult seen :
+        for (ProbeResult probe :
                 StatusCollector.collect(clusterDirectory, targetConfig).replicas()) {
-            HealthReport health = seen.news();
-            if (seen.id() == id && health != null) {
+            HealthReport health = probe.report();
+            if (probe.id() == id && health != null) {
                 return health.ready() && health.versions().prepared() == Versions.NEWEST_PROTOCOL;
             }
         }

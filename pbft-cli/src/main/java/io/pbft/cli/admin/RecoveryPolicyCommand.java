@@ -199,10 +199,10 @@ public final class RecoveryPolicyCommand {
 
         private static void requireFeatureOnAll(
                 AdminSession session, ClusterConfig cluster, Feature feature, String action) {
-            for (ProbeResult seen : session.probe(cluster)) {
-                HealthReport health = seen.news();
+            for (ProbeResult probe : session.probe(cluster)) {
+                HealthReport health = probe.report();
                 if (health == null || !feature.isReportedIn(health.versions().features())) {
-                    throw CliException.failed("cannot " + action + ", because replica " + seen.id()
+                    throw CliException.failed("cannot " + action + ", because replica " + probe.id()
                             + (health == null ? " does not respond. Start it" : " runs an earlier release. Upgrade it")
                             + " and retry. Nothing was changed");
                 }

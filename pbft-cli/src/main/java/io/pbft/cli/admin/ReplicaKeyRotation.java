@@ -124,9 +124,9 @@ final class ReplicaKeyRotation {
 
     private Optional<HealthReport> probeHealth() {
         return session.probe(reconfiguration.currentConfig()).stream()
-                .filter(seen -> seen.id() == replicaId)
+                .filter(probe -> probe.id() == replicaId)
                 .findFirst()
-                .map(ProbeResult::news);
+                .map(ProbeResult::report);
     }
 
     private String keyGenerateCommandLine() {

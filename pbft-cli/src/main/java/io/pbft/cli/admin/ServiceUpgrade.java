@@ -46,13 +46,13 @@ final class ServiceUpgrade {
         ClusterConfig cluster = StatusCollector.currentConfig(directory);
         Map<Integer, ReplicaSummary> summaries = new TreeMap<>();
         Map<Integer, String> problems = new TreeMap<>();
-        for (ProbeResult seen : StatusCollector.collect(directory, cluster).replicas()) {
-            HealthReport health = seen.news();
+        for (ProbeResult probe : StatusCollector.collect(directory, cluster).replicas()) {
+            HealthReport health = probe.report();
             if (health == null) {
-                problems.put(seen.id(), seen.problem());
+                problems.put(probe.id(), probe.problem());
             } else {
                 summaries.put(
-                        seen.id(),
+                        probe.id(),
                         new ReplicaSummary(
                                 health.ready(),
                                 health.versions().services(),

@@ -33,23 +33,23 @@ record UpgradeReadiness(int activeVersion, List<ProbeResult> probeResults, Map<I
         List<ProbeResult> all = StatusCollector.collect(directory, cluster).replicas();
         Map<Integer, String> obstacles = new TreeMap<>();
         int maxActiveVersion = 1;
-        for (ProbeResult seen : all) {
-            HealthReport health = seen.news();
+        for (ProbeResult probe : all) {
+            HealthReport health = probe.report();
             if (health != null) {
                 maxActiveVersion = Math.max(maxActiveVersion, health.versions().inForce());
             }
-            String obstacle = obstacle(seen);
+            String obstacle = obstacle(probe);
             if (!obstacle.isEmpty()) {
-                obstacles.put(seen.id(), obstacle);
+                obstacles.put(probe.id(), obstacle);
             }
         }
         return new UpgradeReadiness(maxActiveVersion, all, obstacles);
     }
 
-    private static String obstacle(ProbeResult seen) {
-        HealthReport health = seen.news();
+    private static String obstacle(ProbeResult probe) {
+        HealthReport health = probe.report();
         if (health == null) {
-            return seen.silent() ? "it is busy, or runs release 0.1.0, which sends no status" : seen.problem();
+            return probe.silent() ? "it is busy, or runs release 0.1.0, which sends no status" : probe.problem();
         }
         if (health.versions().protocol() < Versions.NEWEST_PROTOCOL) {
             return "its build speaks version " + health.versions().protocol() + " alone";
@@ -78,13 +78,14 @@ record UpgradeReadiness(int activeVersion, List<ProbeResult> probeResults, Map<I
 
     /** Returns whether any replica is running. */
     boolean isAnyReplicaRunning() {
-        return probeResults.stream().anyMatch(seen -> seen.silent() || seen.news() != null);
+        return probeResults.stream().anyMatch(probe -> probe.silent() || probe.report() != null);
     }
 
     /** Returns the replicas that are not known to be prepared for the next version. */
     List<Integer> unpreparedReplicas() {
         return probeResults.stream()
-                .filter(seen -> seen.news() == null || seen.news().versions().prepared() < Versions.NEWEST_PROTOCOL)
+                .filter(probe ->
+                        probe.report() == null || probe.report().versions().prepared() < Versions.NEWEST_PROTOCOL)
                 .map(ProbeResult::id)
                 .toList();
     }
@@ -102,9 +103,9 @@ record UpgradeReadiness(int activeVersion, List<ProbeResult> probeResults, Map<I
         document.put("mayActivate", mayActivate());
         ServiceListing.addTo(document.putArray("services"), services());
         ArrayNode list = document.putArray("replicas");
-        for (ProbeResult seen : probeResults) {
-            ObjectNode node = list.addObject().put("id", seen.id());
-            HealthReport health = seen.news();
+        for (ProbeResult probe : probeResults) {
+            ObjectNode node = list.addObject().put("id", probe.id());
+            HealthReport health = probe.report();
             if (health == null) {
                 node.putNull("build").putNull("protocol").putNull("prepared").putNull("inForce");
             } else {
@@ -114,15 +115,17 @@ record UpgradeReadiness(int activeVersion, List<ProbeResult> probeResults, Map<I
                 node.put("inForce", health.versions().inForce());
                 node.put("service", health.versions().service());
                 health.versions().releases().forEach(node.putArray("releases")::add);
-                ServiceListing.addTo(node.putArray("jars"), serviceReport(seen).jars());
+                ServiceListing.addTo(node.putArray("jars"), serviceReport(probe).jars());
             }
-            node.put("obstacle", obstacles.get(seen.id()));
+            node.put("obstacle", obstacles.get(probe.id()));
         }
         return document;
     }
 
-    private static ServiceReport serviceReport(ProbeResult seen) {
-        return seen.news() == null ? ServiceReport.NONE : seen.news().status().services();
+    private static ServiceReport serviceReport(ProbeResult probe) {
+        return probe.report() == null
+                ? ServiceReport.NONE
+                : probe.report().status().services();
     }
 
     private List<ServiceReport.Entry> services() {
@@ -134,11 +137,11 @@ record UpgradeReadiness(int activeVersion, List<ProbeResult> probeResults, Map<I
     private void printServices(PrintWriter out) {
         services().forEach(service -> out.println(ServiceListing.describe(service)));
         Map<String, List<Integer>> holders = new TreeMap<>();
-        for (ProbeResult seen : probeResults) {
-            serviceReport(seen)
+        for (ProbeResult probe : probeResults) {
+            serviceReport(probe)
                     .jars()
                     .forEach(jar -> holders.computeIfAbsent(jar.describe(), key -> new ArrayList<>())
-                            .add(seen.id()));
+                            .add(probe.id()));
         }
         holders.forEach((jar, replicas) -> out.println("replicas " + replicas + " hold " + jar));
     }
@@ -151,15 +154,15 @@ record UpgradeReadiness(int activeVersion, List<ProbeResult> probeResults, Map<I
         out.println(String.format(
                         Locale.ROOT, ROW_FORMAT, "replica", "build", "supports", "prepared", "active", "service", "")
                 .strip());
-        for (ProbeResult seen : probeResults) {
-            HealthReport health = seen.news();
-            String obstacle = obstacles.getOrDefault(seen.id(), "");
+        for (ProbeResult probe : probeResults) {
+            HealthReport health = probe.report();
+            String obstacle = obstacles.getOrDefault(probe.id(), "");
             out.println((health == null
-                            ? String.format(Locale.ROOT, ROW_FORMAT, seen.id(), "-", "-", "-", "-", "-", obstacle)
+                            ? String.format(Locale.ROOT, ROW_FORMAT, probe.id(), "-", "-", "-", "-", "-", obstacle)
                             : String.format(
                                     Locale.ROOT,
                                     ROW_FORMAT,
-                                    seen.id(),
+                                    probe.id(),
                                     health.version(),
                                     "1 to " + health.versions().protocol(),
                                     health.versions().prepared(),

@@ -80,7 +80,7 @@ public final class ClientIdentityOptions {
         Map<String, Long> problems = ClusterProbe.queryAll(
                         new ClientKey(config.clientId(), config.privateKey()), config.cluster(), PROBE_TIMEOUT)
                 .stream()
-                .filter(seen -> seen.news() == null)
+                .filter(probe -> probe.report() == null)
                 .collect(Collectors.groupingBy(ProbeResult::problem, TreeMap::new, Collectors.counting()));
         int replicas = config.cluster().replicas().size();
         return problems.entrySet().stream()

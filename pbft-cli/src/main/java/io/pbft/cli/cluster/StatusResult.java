@@ -60,7 +60,7 @@ public record StatusResult(int id, @Nullable ReplicaStatus status, String proble
             if (row.status() == null) {
                 return probe.orElseGet(() -> ProbeResult.unreachable(row.id(), "", row.problem()));
             }
-            return probe.filter(seen -> seen.news() != null)
+            return probe.filter(seen -> seen.report() != null)
                     .or(() -> StatusCollector.queryLocalReplica(directory, row.id()).stream()
                             .flatMap(health -> health.replicas().stream())
                             .filter(seen -> seen.id() == row.id())
@@ -90,9 +90,9 @@ public record StatusResult(int id, @Nullable ReplicaStatus status, String proble
         }
         ProbeResult seen =
                 all.stream().filter(result -> result.id() == id).findFirst().orElseThrow();
-        return seen.news() == null
+        return seen.report() == null
                 ? new StatusResult(id, null, problem + "; over the network: " + seen.problem())
-                : new StatusResult(id, seen.news().status(), "");
+                : new StatusResult(id, seen.report().status(), "");
     }
 
     /** Queries all local replicas concurrently. */

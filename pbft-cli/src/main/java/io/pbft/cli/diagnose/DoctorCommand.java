@@ -80,7 +80,7 @@ public final class DoctorCommand implements Callable<Integer> {
         ClusterConfig cluster = StatusCollector.configToQuery(directory);
         ClusterHealth health = collectStatus(directory, cluster);
         long era = cluster.era().number();
-        if (health.replicas().stream().anyMatch(seen -> seen.isOfLaterEra(era))) {
+        if (health.replicas().stream().anyMatch(probe -> probe.isOfLaterEra(era))) {
             cluster = StatusCollector.discoverConfig(directory, cluster);
             health = StatusCollector.collect(directory, cluster);
         }
@@ -89,15 +89,15 @@ public final class DoctorCommand implements Callable<Integer> {
         List<Integer> lostPromises = new ArrayList<>();
         List<Integer> unreadable = new ArrayList<>();
         List<Integer> inaccessible = new ArrayList<>();
-        for (ProbeResult seen : health.replicas()) {
-            if (seen.news() == null && !seen.silent() && directory.hostsReplica(seen.id())) {
-                ReplicaFolder folder = ReplicaFolder.of(directory.path(), seen.id());
-                Diagnosis.checkDiskSpace(seen.id(), freeBytes(folder)).ifPresent(findings::add);
+        for (ProbeResult probe : health.replicas()) {
+            if (probe.report() == null && !probe.silent() && directory.hostsReplica(probe.id())) {
+                ReplicaFolder folder = ReplicaFolder.of(directory.path(), probe.id());
+                Diagnosis.checkDiskSpace(probe.id(), freeBytes(folder)).ifPresent(findings::add);
                 LmdbStateStore.copyOnWriteFileSystem(folder.path())
-                        .flatMap(type -> Diagnosis.checkCopyOnWrite(seen.id(), type))
+                        .flatMap(type -> Diagnosis.checkCopyOnWrite(probe.id(), type))
                         .ifPresent(findings::add);
                 findings.addAll(
-                        checkDataDirectory(directory, cluster, seen.id(), lostPromises, unreadable, inaccessible));
+                        checkDataDirectory(directory, cluster, probe.id(), lostPromises, unreadable, inaccessible));
             }
         }
         // Without any other damage, the likely cause is that the wrong user runs this command.
@@ -131,7 +131,7 @@ public final class DoctorCommand implements Callable<Integer> {
             }
         }
         out.flush();
-        if (health.replicas().stream().allMatch(seen -> seen.news() == null)) {
+        if (health.replicas().stream().allMatch(probe -> probe.report() == null)) {
             return Exit.UNREACHABLE;
         }
         return findings.isEmpty() ? Exit.OK : Exit.NEGATIVE_RESULT;
@@ -154,13 +154,13 @@ public final class DoctorCommand implements Callable<Integer> {
     /** Reads the differing calls and keys from a local replica's directory, because a status contains no user data. */
     private static Optional<String> localDifferences(ClusterDirectory directory, ClusterHealth health) {
         boolean isDisputed = health.replicas().stream().anyMatch(ProbeResult::reportsDifferentOutcome);
-        for (ProbeResult seen : health.replicas()) {
-            Path file = ReplicaFolder.of(directory.path(), seen.id()).divergence();
+        for (ProbeResult probe : health.replicas()) {
+            Path file = ReplicaFolder.of(directory.path(), probe.id()).divergence();
             try {
-                if ((seen.reportsDivergentOutcome() || (isDisputed && seen.reportsRunning()))
+                if ((probe.reportsDivergentOutcome() || (isDisputed && probe.reportsRunning()))
                         && Files.isReadable(file)) {
                     String text = Files.readString(file).strip().replaceAll("[^ -~]", " ");
-                    return Optional.of(" Replica " + seen.id() + " has compared the outcomes. " + text);
+                    return Optional.of(" Replica " + probe.id() + " has compared the outcomes. " + text);
                 }
             } catch (IOException e) {
                 return Optional.of(" Cannot read the differences: " + e + ".");
@@ -192,7 +192,7 @@ public final class DoctorCommand implements Callable<Integer> {
                 .map(replica -> ProbeResult.unreachable(replica.id(), replica.address(), "it does not run"))
                 .toList();
         List<Finding> findings = localResults.stream()
-                .map(seen -> unreachableLocalReplica(seen.id(), ReplicaFolder.of(directory.path(), seen.id())))
+                .map(probe -> unreachableLocalReplica(probe.id(), ReplicaFolder.of(directory.path(), probe.id())))
                 .toList();
         String headline =
                 "It is unknown whether the cluster serves: there is no client's key here to ask the others with.";

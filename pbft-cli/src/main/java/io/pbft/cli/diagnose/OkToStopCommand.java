@@ -99,8 +99,8 @@ public final class OkToStopCommand implements Callable<Integer> {
                 return check;
             }
             recipients = probes.stream()
-                    .filter(seen ->
-                            seen.news() != null && seen.news().status().role().equals("primary"))
+                    .filter(probe -> probe.report() != null
+                            && probe.report().status().role().equals("primary"))
                     .map(ProbeResult::id)
                     .toList();
             TimeUnit.MILLISECONDS.sleep(POLL_MILLIS);

@@ -37,7 +37,7 @@ public record PrimarySuggestion(int replica, long millis, long currentMillis) {
         Map<Integer, Map<Integer, Integer>> roundTrips = new TreeMap<>();
         List<Long> views = new ArrayList<>();
         for (ProbeResult probe : probes) {
-            HealthReport report = probe.news();
+            HealthReport report = probe.report();
             if (report != null && members.has(probe.id())) {
                 roundTrips.put(probe.id(), report.roundTripMillis());
                 views.add(report.status().view());

@@ -39,7 +39,7 @@ record OnlineReview(AdminClient admin, ClusterConfig cluster, OrganizationDirect
         }
         if (has(proposal, Action.ChangeJar.class)) {
             List<ServiceReport> reports = own.probe(cluster).stream()
-                    .flatMap(seen -> Stream.ofNullable(seen.news()))
+                    .flatMap(probe -> Stream.ofNullable(probe.report()))
                     .map(report -> report.status().services())
                     .toList();
             JarRisks.save(reports, cluster.quorum(), known);
@@ -80,8 +80,8 @@ record OnlineReview(AdminClient admin, ClusterConfig cluster, OrganizationDirect
 
     private boolean lacksKey(Action.SetReplicaKey set) {
         return own.probe(cluster).stream()
-                .filter(seen -> seen.id() == set.id())
-                .flatMap(seen -> Stream.ofNullable(seen.news()))
+                .filter(probe -> probe.id() == set.id())
+                .flatMap(probe -> Stream.ofNullable(probe.report()))
                 .anyMatch(report -> !report.nextKey().equals(set.key().toString()));
     }
 

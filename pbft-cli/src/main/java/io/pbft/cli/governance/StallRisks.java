@@ -127,9 +127,9 @@ public final class StallRisks {
             ProtocolParameters before, ProtocolParameters after, Supplier<List<ProbeResult>> probe) {
         List<String> warnings = new ArrayList<>();
         if (HeapEstimate.bytes(after) > HeapEstimate.bytes(before)) {
-            for (ProbeResult seen : probe.get()) {
-                long heapBytes = seen.news() == null ? 0 : seen.news().heapBytes();
-                HeapEstimate.warning(after, seen.id(), heapBytes).ifPresent(warnings::add);
+            for (ProbeResult result : probe.get()) {
+                long heapBytes = result.report() == null ? 0 : result.report().heapBytes();
+                HeapEstimate.warning(after, result.id(), heapBytes).ifPresent(warnings::add);
             }
         }
         return warnings;

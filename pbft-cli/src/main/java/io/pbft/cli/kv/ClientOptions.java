@@ -103,12 +103,13 @@ public final class ClientOptions {
         }
     }
 
-    /** Describes a timeout. {@code certain} describes the operation's state. */
-    String unreachableMessage(PbftException cause, String certain) {
+    /** Describes a timeout. {@code operationState} describes the operation's state. */
+    String unreachableMessage(PbftException cause, String operationState) {
         ClusterConfig cluster = config().cluster();
         boolean mayHaveBudget =
                 cluster.charter().exists() && cluster.parameters().hasLedger();
-        return "too few replicas sent matching replies within " + timeout().toMillis() / 1000.0 + " s. " + certain + "."
+        return "too few replicas sent matching replies within " + timeout().toMillis() / 1000.0 + " s. "
+                + operationState + "."
                 + (mayHaveBudget && String.valueOf(cause.getMessage()).contains("ledger budget")
                         ? " Your operator can check with 'pbft config' whether a ledger budget is used up."
                         : "")

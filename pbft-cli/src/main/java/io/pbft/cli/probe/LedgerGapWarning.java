@@ -31,14 +31,14 @@ public final class LedgerGapWarning {
             return;
         }
         int complete = 0;
-        for (ProbeResult seen : probe.apply(cluster)) {
+        for (ProbeResult result : probe.apply(cluster)) {
             LedgerStatus ledger =
-                    seen.news() == null ? null : seen.news().status().ledger();
-            if (!leaving.contains(seen.id()) && (ledger == null || ledger.hasGaps())) {
-                err.println("Note: replica " + seen.id()
+                    result.report() == null ? null : result.report().status().ledger();
+            if (!leaving.contains(result.id()) && (ledger == null || ledger.hasGaps())) {
+                err.println("Note: replica " + result.id()
                         + (ledger == null ? " does not report its ledger" : " lacks " + ledger.describeGaps())
                         + ". Keep the data directory of " + members + " until 'pbft doctor' reports no gaps.");
-            } else if (!leaving.contains(seen.id())) {
+            } else if (!leaving.contains(result.id())) {
                 complete++;
             }
         }

@@ -35,11 +35,11 @@ public final class StartGuard {
     /**
      * Checks the claim that the replica has never run.
      *
-     * @param doubt receives a message if the cluster has run, but the peers have no trace of this replica. A late first
+     * @param warn receives a message if the cluster has run, but the peers have no trace of this replica. A late first
      *     start looks like that, and so does a lost disk after the peers have discarded their observations
      * @throws CliException if the claim is false
      */
-    public void checkFirstStart(Consumer<String> doubt) {
+    public void checkFirstStart(Consumer<String> warn) {
         List<HealthReport> reports = queryPeers();
         if (isConfirmed(reports, this::hasSeenReplica)) {
             throw CliException.usage("cannot start replica " + id + " as a new replica, because its peers report that"
@@ -47,7 +47,7 @@ public final class StartGuard {
                     + " directory still exists, use that directory. Otherwise, recover the replica with --rejoin");
         }
         if (isConfirmed(reports, report -> report.status().lastExecuted() > 0)) {
-            doubt.accept("The cluster has already executed requests. If replica " + id + " has ever run, it could"
+            warn.accept("The cluster has already executed requests. If replica " + id + " has ever run, it could"
                     + " contradict its votes as a new replica. In that case, recover it with --rejoin.");
         }
     }
@@ -79,7 +79,7 @@ public final class StartGuard {
         return votes != null
                 && (report.status().connectedReplicas().contains(id)
                         || votes.observations().stream()
-                                .anyMatch(seen -> seen.peer() == id && seen.result() != VoteReport.Result.MISSING));
+                                .anyMatch(vote -> vote.peer() == id && vote.result() != VoteReport.Result.MISSING));
     }
 
     /** Returns no reports for a key that is not the member's, such as that of a joining replica. */
@@ -90,7 +90,7 @@ public final class StartGuard {
         }
         ClientKey self = new ClientKey(LearnerIds.clientId(id), privateKey);
         return ClusterProbe.queryAll(self, cluster, TIMEOUT, TIMEOUT).stream()
-                .flatMap(seen -> Stream.ofNullable(seen.news()))
+                .flatMap(result -> Stream.ofNullable(result.report()))
                 .toList();
     }
 }

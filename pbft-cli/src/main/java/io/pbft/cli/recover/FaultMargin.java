@@ -27,7 +27,7 @@ record FaultMargin(ClusterConfig cluster, List<ProbeResult> peers) {
 
     static FaultMargin excludingReplica(int replica, ClusterConfig cluster, List<ProbeResult> members) {
         return new FaultMargin(
-                cluster, members.stream().filter(seen -> seen.id() != replica).toList());
+                cluster, members.stream().filter(probe -> probe.id() != replica).toList());
     }
 
     /**
@@ -75,7 +75,7 @@ record FaultMargin(ClusterConfig cluster, List<ProbeResult> peers) {
     }
 
     private static boolean hasResponded(ProbeResult peer) {
-        return peer.news() != null
+        return peer.report() != null
                 || REJECTION_PROBLEMS.contains(peer.problem())
                 || peer.problem().equals(ProbeResult.KEY_MISMATCH);
     }
@@ -100,7 +100,7 @@ record FaultMargin(ClusterConfig cluster, List<ProbeResult> peers) {
      * peer also implies a later era, although it stays in its last one.
      */
     private Optional<ReplicaStatus> usableStatus(ProbeResult peer) {
-        return Optional.ofNullable(peer.news())
+        return Optional.ofNullable(peer.report())
                 .map(HealthReport::status)
                 .filter(status -> status.era() <= cluster.era().number()
                         && !status.state().equals(Readiness.REMOVED));

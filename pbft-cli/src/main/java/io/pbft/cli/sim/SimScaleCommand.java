@@ -49,7 +49,7 @@ final class SimScaleCommand implements Callable<Integer> {
 
     @Override
     public Integer call() {
-        Topology where = SimArguments.parseTopology(topology);
+        Topology parsedTopology = SimArguments.parseTopology(topology);
         clusterSizes.forEach(n -> CliException.checkRange("--replicas", n, 4, 31));
         batchSizes.forEach(b -> CliException.checkRange("--batch", b, 1, 128));
         PrintWriter out = spec.commandLine().getOut();
@@ -63,7 +63,7 @@ final class SimScaleCommand implements Callable<Integer> {
         }
         for (int n : clusterSizes) {
             for (int batch : batchSizes) {
-                ScalingMeasurement.Row row = ScalingMeasurement.measure(n, batch, where, seed);
+                ScalingMeasurement.Row row = ScalingMeasurement.measure(n, batch, parsedTopology, seed);
                 if (json) {
                     addJsonRow(rows, row);
                 } else {

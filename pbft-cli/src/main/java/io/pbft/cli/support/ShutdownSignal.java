@@ -45,9 +45,9 @@ public final class ShutdownSignal {
                 () -> {
                     stop.run();
                     try {
-                        boolean orderly = ended.await(SHUTDOWN_SECONDS_MAX, TimeUnit.SECONDS);
+                        boolean graceful = ended.await(SHUTDOWN_SECONDS_MAX, TimeUnit.SECONDS);
                         // Override the JVM's signal exit code, because a requested shutdown is not a failure.
-                        ServerOutput.drainAndHalt(orderly ? Exit.OK : Exit.UNREACHABLE);
+                        ServerOutput.drainAndHalt(graceful ? Exit.OK : Exit.UNREACHABLE);
                     } catch (InterruptedException e) {
                         Thread.currentThread().interrupt();
                     }

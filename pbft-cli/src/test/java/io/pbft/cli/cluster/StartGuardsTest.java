@@ -139,7 +139,7 @@ class StartGuardsTest {
         ClientKey client =
                 new ClientKey(0, KeyFiles.readPrivate(all.clientDirectory(0).resolve("key.pem")));
         return ClusterProbe.queryAll(client, cluster, Duration.ofSeconds(3)).stream()
-                .flatMap(seen -> Stream.ofNullable(seen.news()))
+                .flatMap(seen -> Stream.ofNullable(seen.report()))
                 .flatMap(report -> Stream.<VoteReport>ofNullable(report.votes()))
                 .filter(votes -> votes.hasMatch(3, MessageType.COMMIT, 1))
                 .count();

@@ -215,7 +215,7 @@ class ClusterProbeTest {
         try {
             List<ProbeResult> results =
                     ClusterProbe.queryAll(new ClientKey(0, key("client")), cluster(servers), Duration.ofMillis(6_900));
-            assertThat(results).extracting(result -> result.news() != null).containsExactly(true, true, true, false);
+            assertThat(results).extracting(result -> result.report() != null).containsExactly(true, true, true, false);
             assertThat(results.get(3).silent()).isTrue();
         } finally {
             servers.forEach(Transport::close);

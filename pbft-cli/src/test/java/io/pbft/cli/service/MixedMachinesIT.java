@@ -150,7 +150,7 @@ class MixedMachinesIT {
     private static boolean hasMatchingPeers(ProbeResult seen, long seq) {
         assertThat(seen.reportsDifferentOutcome()).as("%s", seen).isFalse();
         return seen.reportsRunning()
-                && seen.news().votes().observations().stream()
+                && seen.report().votes().observations().stream()
                                 .filter(vote -> vote.type() == MessageType.OUTCOME
                                         && vote.result() == VoteReport.Result.MATCHED
                                         && vote.seq() >= seq)

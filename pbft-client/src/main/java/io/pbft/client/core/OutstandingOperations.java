@@ -153,8 +153,8 @@ final class OutstandingOperations {
         dropAbandoned(operations, out);
     }
 
-    private void dropAbandoned(Map<Long, PendingOperation> among, Effects out) {
-        for (PendingOperation operation : List.copyOf(among.values())) {
+    private void dropAbandoned(Map<Long, PendingOperation> candidates, Effects out) {
+        for (PendingOperation operation : List.copyOf(candidates.values())) {
             if (operation.isAbandoned()) {
                 drop(operation, out);
             }
@@ -214,9 +214,9 @@ final class OutstandingOperations {
         return wasOpen;
     }
 
-    /** Switches to a new membership. {@code places} is the highest replica ID plus one. */
-    void switchMembership(int places, long tick) {
-        operations.values().forEach(operation -> operation.switchMembership(places));
+    /** Switches to a new membership. {@code replicaIdLimit} is the highest replica ID plus one. */
+    void switchMembership(int replicaIdLimit, long tick) {
+        operations.values().forEach(operation -> operation.switchMembership(replicaIdLimit));
         for (RequestInFlight inFlight : requests.values()) {
             inFlight.switchMembership();
             if (inFlight.request.lastNumber() - inFlight.request.lowestUnacked()

@@ -63,14 +63,14 @@ final class PendingOperation {
             Kind kind,
             RequestInFlight parentRequest,
             Digest operationDigest,
-            int places,
+            int replicaIdLimit,
             ResultBufferBudget resultBuffers) {
         this.number = number;
         this.ticket = ticket;
         this.kind = kind;
         this.parentRequest = parentRequest;
         this.operationDigest = operationDigest;
-        this.votes = new Vote[places];
+        this.votes = new Vote[replicaIdLimit];
         this.resultBuffers = resultBuffers;
     }
 
@@ -143,10 +143,10 @@ final class PendingOperation {
      * Switches to a new membership. An existing agreement remains valid, because it includes a correct replica.
      * Incomplete votes are discarded, because each membership may contain f faulty replicas.
      */
-    void switchMembership(int places) {
+    void switchMembership(int replicaIdLimit) {
         if (agreedLeaf == null) {
             releaseBuffers();
-            votes = new Vote[places];
+            votes = new Vote[replicaIdLimit];
         } else {
             votesFrozen = true;
         }

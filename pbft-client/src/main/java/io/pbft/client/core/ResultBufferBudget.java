@@ -8,8 +8,8 @@ final class ResultBufferBudget {
     private final long[] bytesByReplica;
     private final long bytesPerReplicaMax;
 
-    ResultBufferBudget(int places, long bytesPerReplicaMax) {
-        this.bytesByReplica = new long[places];
+    ResultBufferBudget(int replicaIdLimit, long bytesPerReplicaMax) {
+        this.bytesByReplica = new long[replicaIdLimit];
         this.bytesPerReplicaMax = bytesPerReplicaMax;
     }
 

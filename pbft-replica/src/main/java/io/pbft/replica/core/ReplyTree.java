@@ -19,7 +19,8 @@ public record ReplyTree(List<ReplyLeaf> leaves, MerkleTree tree) {
         for (int i = 0; i < replies.size(); i++) {
             Effect.UnsignedReply reply = replies.get(i);
             // Consecutive writes usually have the same result, so reuse its digest.
-            boolean again = i > 0 && reply.result().equals(replies.get(i - 1).result());
+            boolean repeatsResult =
+                    i > 0 && reply.result().equals(replies.get(i - 1).result());
             ReplyLeaf leaf = new ReplyLeaf(
                     reply.client(),
                     reply.epoch(),
@@ -28,7 +29,7 @@ public record ReplyTree(List<ReplyLeaf> leaves, MerkleTree tree) {
                     reply.timeMillis(),
                     reply.operation(),
                     reply.outcome(),
-                    again ? leaves.get(i - 1).result() : Digest.of(reply.result()));
+                    repeatsResult ? leaves.get(i - 1).result() : Digest.of(reply.result()));
             leaves.add(leaf);
             hashes.add(MerkleTree.leafHash(Codec.encodeLeaf(leaf)));
         }

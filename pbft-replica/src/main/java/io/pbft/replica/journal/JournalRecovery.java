@@ -27,17 +27,17 @@ public final class JournalRecovery {
     /**
      * Loads and verifies the journal, skipping entries that the stable checkpoint has made obsolete.
      *
-     * @param place the location of the journal, for error messages
+     * @param location the location of the journal, for error messages
      * @param rejoining passed through to {@link Recovered}
      * @throws StorageFailure if the journal contains an entry that this replica cannot have written
      */
     public static Recovered recover(
-            Config config, Journal journal, StateStore store, Verifier verifier, String place, boolean rejoining) {
+            Config config, Journal journal, StateStore store, Verifier verifier, String location, boolean rejoining) {
         // The journal of a later release could look corrupt, so this check comes first.
         List<StateView.Entry> system = knownSystemEntries(store);
         JournalContents contents = JournalContents.verify(journal.load(), config.era(), config.self(), verifier);
         if (!contents.problems().isEmpty()) {
-            throw corruptionFailure(place, contents.problems().get(0));
+            throw corruptionFailure(location, contents.problems().get(0));
         }
         CheckpointCertificate last = contents.lastStable();
         store.markCertified(last.seq(), last.state());
@@ -92,10 +92,11 @@ public final class JournalRecovery {
         return system;
     }
 
-    private static StorageFailure corruptionFailure(String place, JournalContents.Problem problem) {
+    private static StorageFailure corruptionFailure(String location, JournalContents.Problem problem) {
         return StorageFailure.damaged(
                 Part.JOURNAL,
-                "the journal " + place + " is damaged: " + problem.entry().describe() + ": it " + problem.description()
+                "the journal " + location + " is damaged: " + problem.entry().describe() + ": it "
+                        + problem.description()
                         + "; its promises may be lost, so this replica must not vote from it. If you have downgraded"
                         + " pbft, the journal may be intact, so first install the newer release again. Otherwise check"
                         + " the disk's health, then start the replica once with --rejoin, while its peers are healthy");

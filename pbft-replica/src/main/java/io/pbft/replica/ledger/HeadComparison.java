@@ -32,9 +32,9 @@ final class HeadComparison {
             verify(other);
         } catch (LedgerException e) {
             // After a fork, each branch has its own eras. The first boundary that differs still has common signers.
-            long parting = firstDifferentEra(source, shared);
-            if (parting <= shared) {
-                CheckpointCertificate boundary = boundaryBefore(source, parting);
+            long forkEra = firstDifferentEra(source, shared);
+            if (forkEra <= shared) {
+                CheckpointCertificate boundary = boundaryBefore(source, forkEra);
                 verify(boundary);
                 compare(source, boundary);
             }

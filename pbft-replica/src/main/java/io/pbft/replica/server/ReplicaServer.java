@@ -291,9 +291,9 @@ public final class ReplicaServer implements AutoCloseable {
                 .equals(ReplicaIdentity.address(next, id, replicaDirectory));
         // A protocol upgrade for administrators restarts in the same era and hands nothing over.
         boolean endsEra = next.era().number() > before.cluster().era().number();
-        @Nullable EraHandoff crossing = null;
+        @Nullable EraHandoff handoff = null;
         if (keepsAddress && endsEra && !skips) {
-            crossing = before.handOffToNextEra(next.era().base());
+            handoff = before.handOffToNextEra(next.era().base());
         } else {
             before.close();
             // A long service call keeps the data directory locked. Waiting releases the lock, so that close() returns.
@@ -313,7 +313,7 @@ public final class ReplicaServer implements AutoCloseable {
         Optional<InetSocketAddress> listen = keepsAddress ? Optional.of(listening) : moved;
         try {
             EraServer after =
-                    startEraServer(next, listen.map(options::withListen).orElse(options), crossing);
+                    startEraServer(next, listen.map(options::withListen).orElse(options), handoff);
             after.recentEvents().addEarlierEvents(before.recentEvents());
             LOG.info(
                     "replica {} entered era {} with replicas {}, in state {}",
@@ -323,8 +323,8 @@ public final class ReplicaServer implements AutoCloseable {
                     after.status().state());
             return after;
         } catch (RuntimeException | Error cause) {
-            if (crossing != null) {
-                crossing.close();
+            if (handoff != null) {
+                handoff.close();
             }
             throw cause;
         }

@@ -657,11 +657,11 @@ public final class StateSync {
     /** Sends a request, which replaces the timed-out requests to the same source that it overlaps. */
     private StateSource.SentRequest send(StateSource source, StateInstall current, List<Bytes> paths) {
         Set<Bytes> pathSet = new TreeSet<>(paths);
-        boolean again = source.timedOutRequests.removeIf(
+        boolean isRetry = source.timedOutRequests.removeIf(
                 request -> request.paths().stream().anyMatch(pathSet::contains));
         source.lastRequestOrdinal = ++requestsSent;
         outbox.send(NodeId.replica(source.replica), new StateFetch(current.seq(), paths));
-        return new StateSource.SentRequest(current.seq(), paths, tick, again);
+        return new StateSource.SentRequest(current.seq(), paths, tick, isRetry);
     }
 
     /** Estimates the remaining time of the current phase from its rate so far. */

@@ -53,7 +53,7 @@ class PageTest {
     private String look(List<ProbeResult> seen, ClusterConfig cluster) throws IOException, InterruptedException {
         Optional<Path> browser = chromium();
         assumeTrue(browser.isPresent(), "there is no chromium on the PATH: the page was not tried");
-        HealthReport own = seen.get(0).news();
+        HealthReport own = seen.get(0).report();
         assertThat(own).isNotNull();
         RecentEvents events = new RecentEvents();
         events.add(true, "LOG_LINE", "<b>event</b> stays text");

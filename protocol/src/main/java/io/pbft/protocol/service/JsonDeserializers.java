@@ -78,8 +78,11 @@ final class JsonDeserializers {
                     index = (index + 1) % 4;
                 } else if (c > ' ' || index > 0) {
                     // Jackson converts between the two alphabets first.
-                    int alien = (padded ? "-_" : "+/").indexOf(c);
-                    return describeCharacter(alien < 0 ? c : (padded ? "+/" : "-_").charAt(alien), index, padded)
+                    int otherAlphabetIndex = (padded ? "-_" : "+/").indexOf(c);
+                    return describeCharacter(
+                                    otherAlphabetIndex < 0 ? c : (padded ? "+/" : "-_").charAt(otherAlphabetIndex),
+                                    index,
+                                    padded)
                             + (needsPadding ? ": expected padding character '='" : "");
                 }
             }

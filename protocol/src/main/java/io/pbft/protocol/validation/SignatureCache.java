@@ -110,11 +110,11 @@ public final class SignatureCache {
         }
 
         synchronized boolean has(Key key) {
-            int place = find(key);
-            if (place < 0) {
+            int slot = find(key);
+            if (slot < 0) {
                 return false;
             }
-            lastAccess[place] = ++accessCounter;
+            lastAccess[slot] = ++accessCounter;
             return true;
         }
 
@@ -125,9 +125,9 @@ public final class SignatureCache {
             if (size == 0) {
                 keys = new byte[entriesMax * Key.BYTES];
             }
-            int place = size < entriesMax ? size++ : leastRecentlyUsed();
-            System.arraycopy(key.bytes, 0, keys, place * Key.BYTES, Key.BYTES);
-            lastAccess[place] = ++accessCounter;
+            int slot = size < entriesMax ? size++ : leastRecentlyUsed();
+            System.arraycopy(key.bytes, 0, keys, slot * Key.BYTES, Key.BYTES);
+            lastAccess[slot] = ++accessCounter;
         }
 
         synchronized int size() {

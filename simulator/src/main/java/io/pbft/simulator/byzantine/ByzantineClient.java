@@ -105,8 +105,8 @@ public final class ByzantineClient {
         sendForged(name, to, message, Optional.empty());
     }
 
-    private void sendForged(String name, int to, Message message, Optional<Message> instead) {
-        world.trace().recordForgery(node.name(), NodeId.replica(to), MessageHash.of(message), name, instead);
+    private void sendForged(String name, int to, Message message, Optional<Message> replacement) {
+        world.trace().recordForgery(node.name(), NodeId.replica(to), MessageHash.of(message), name, replacement);
         countAction(name);
         forward(to, message);
     }
@@ -194,15 +194,15 @@ public final class ByzantineClient {
     }
 
     /** Requests large results and never acknowledges them. */
-    private void sendHoardingRequest(int to, Request request, Message instead) {
-        RequestId place = new RequestId(request.epoch(), request.firstNumber());
-        List<Bytes> operations = hoardedOperations.get(place);
+    private void sendHoardingRequest(int to, Request request, Message replacement) {
+        RequestId requestId = new RequestId(request.epoch(), request.firstNumber());
+        List<Bytes> operations = hoardedOperations.get(requestId);
         if (operations == null && canInvent(request)) {
             operations = new ArrayList<>();
             for (int i = 0; i < request.operations().size(); i++) {
                 operations.add(inventOperation(LARGE_VALUE));
             }
-            hoardedOperations.put(place, operations);
+            hoardedOperations.put(requestId, operations);
         }
         Request greedy = new Request(
                 request.client(),
@@ -211,7 +211,7 @@ public final class ByzantineClient {
                 request.firstNumber(),
                 -1,
                 operations == null ? request.operations() : operations);
-        sendForged("hoard", to, node.sealer().seal(greedy).message(), Optional.of(instead));
+        sendForged("hoard", to, node.sealer().seal(greedy).message(), Optional.of(replacement));
     }
 
     private void saveForReplay(Message message) {

@@ -131,7 +131,7 @@ public final class CollusionState {
 
     private BatchMessages messagesFor(long seq, long view, Digest digest) {
         BatchMessages known =
-                messagesByBatch.computeIfAbsent(new BatchKey(seq, view, digest), place -> new BatchMessages());
+                messagesByBatch.computeIfAbsent(new BatchKey(seq, view, digest), key -> new BatchMessages());
         if (messagesByBatch.size() > BATCHES_MAX) {
             messagesByBatch.pollFirstEntry();
         }
@@ -146,9 +146,9 @@ public final class CollusionState {
     /** Returns all prepared certificates for {@code seq} below {@code view} that can be assembled, sorted by view. */
     List<PreparedCertificate> assembleCertificates(long seq, long view) {
         List<PreparedCertificate> found = new ArrayList<>();
-        messagesByBatch.forEach((place, known) -> {
-            if (place.seq == seq && place.view < view && known.prePrepare.isPresent()) {
-                int primary = quorum.primary(place.view);
+        messagesByBatch.forEach((key, known) -> {
+            if (key.seq == seq && key.view < view && known.prePrepare.isPresent()) {
+                int primary = quorum.primary(key.view);
                 List<Signed<Prepare>> prepares = known.prepares.values().stream()
                         .filter(prepare -> prepare.statement().replica() != primary)
                         .limit(quorum.prepares())
@@ -164,9 +164,9 @@ public final class CollusionState {
     /** Returns the sequence numbers above {@code stable} for which messages were collected. */
     SortedSet<Long> seqsAbove(long stable) {
         SortedSet<Long> seqs = new TreeSet<>();
-        messagesByBatch.keySet().forEach(place -> {
-            if (place.seq > stable) {
-                seqs.add(place.seq);
+        messagesByBatch.keySet().forEach(key -> {
+            if (key.seq > stable) {
+                seqs.add(key.seq);
             }
         });
         return seqs;

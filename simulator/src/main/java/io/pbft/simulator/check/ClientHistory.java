@@ -107,18 +107,18 @@ public final class ClientHistory {
     /** Compares the sequence numbers in replies with the agreed log, as far as the log decides them. */
     void checkPositions(OrderCheck order) {
         unconfirmed.removeIf(record -> {
-            long place = order.seqOf(record.client, record.call.encode()).orElse(0L);
-            if (place == 0 && clientsMayBeAhead && record.seq > order.lastExecutedSeq()) {
+            long executedSeq = order.seqOf(record.client, record.call.encode()).orElse(0L);
+            if (executedSeq == 0 && clientsMayBeAhead && record.seq > order.lastExecutedSeq()) {
                 return false;
             }
-            if (place != record.seq) {
+            if (executedSeq != record.seq) {
                 findings.report(
                         Check.DURABILITY,
                         "client " + record.client + " accepted a reply for `" + record.call + "` at sequence number "
                                 + record.seq + ", but "
-                                + (place == 0
+                                + (executedSeq == 0
                                         ? "no correct replica executed it there"
-                                        : "correct replicas executed it at " + place));
+                                        : "correct replicas executed it at " + executedSeq));
             }
             return true;
         });
@@ -130,14 +130,14 @@ public final class ClientHistory {
     }
 
     /** Returns whether a fast read may reflect a batch that is not in the agreed log yet. */
-    private boolean mayBeAheadOfLog(Invocation read, Map<Long, Long> places, long lastSeq) {
+    private boolean mayBeAheadOfLog(Invocation read, Map<Long, Long> seqByCall, long lastSeq) {
         return clientsMayBeAhead
                 && (read.minSeq > lastSeq
                         || invocations.values().stream()
                                 .anyMatch(write -> !write.call.isRead()
                                         && write.call.key().equals(read.call.key())
                                         && write.invokedAt <= read.returnedAt
-                                        && !places.containsKey(write.call.number())));
+                                        && !seqByCall.containsKey(write.call.number())));
     }
 
     /** Searches for a linearization of each key's operations. Returns whether every search finished. */
@@ -171,33 +171,35 @@ public final class ClientHistory {
 
     /** Replays the agreed log on the specification and compares each reply with the replayed result. */
     void checkByReplay(List<Effect.Execute> agreed) {
-        Map<Long, Long> places = new HashMap<>();
+        Map<Long, Long> seqByCall = new HashMap<>();
         Map<Long, KeyModel.Response> replies = new HashMap<>();
         Map<String, List<ValueVersion>> versions = new HashMap<>();
         for (Effect.Execute batch : agreed) {
             ResultBudget.Meter meter = batch.budget().newMeter();
             for (Effect.OperationCall call : batch.calls()) {
-                replayCall(batch.seq(), call, meter, places, replies, versions);
+                replayCall(batch.seq(), call, meter, seqByCall, replies, versions);
             }
         }
         for (Invocation record : invocations.values()) {
-            if (record.response.isPresent() && record.isFastRead() && !mayBeAheadOfLog(record, places, agreed.size())) {
+            if (record.response.isPresent()
+                    && record.isFastRead()
+                    && !mayBeAheadOfLog(record, seqByCall, agreed.size())) {
                 checkFastRead(record, versions.getOrDefault(record.call.key(), List.of()));
             }
         }
-        checkOrderedReplies(places, replies);
+        checkOrderedReplies(seqByCall, replies);
     }
 
-    private void checkOrderedReplies(Map<Long, Long> places, Map<Long, KeyModel.Response> replies) {
+    private void checkOrderedReplies(Map<Long, Long> seqByCall, Map<Long, KeyModel.Response> replies) {
         for (Invocation record : invocations.values()) {
             if (record.response.isEmpty()
                     || record.isFastRead()
                     || (clientsMayBeAhead && unconfirmed.contains(record))) {
                 continue;
             }
-            Long place = places.get(record.call.number());
-            if (place != null) {
-                checkOrderedReply(record, place, Optional.ofNullable(replies.get(record.call.number())));
+            Long executedSeq = seqByCall.get(record.call.number());
+            if (executedSeq != null) {
+                checkOrderedReply(record, executedSeq, Optional.ofNullable(replies.get(record.call.number())));
             } else {
                 findings.report(
                         Check.DURABILITY,
@@ -209,7 +211,7 @@ public final class ClientHistory {
 
     /** Like {@link #checkByReplay}, but for a custom application. */
     void checkByCustomReplay(Specification specification, List<Effect.Execute> agreed, BudgetCheck budgets) {
-        Map<Long, Long> places = new HashMap<>();
+        Map<Long, Long> seqByCall = new HashMap<>();
         Map<Long, KeyModel.Response> replies = new HashMap<>();
         List<Invocation> reads = new ArrayList<>(invocations.values());
         reads.removeIf(record -> record.response.isEmpty() || !record.isFastRead());
@@ -222,7 +224,7 @@ public final class ClientHistory {
                 Optional<Call> decoded = Call.decode(call.operation());
                 if (reply.isPresent()
                         && decoded.isPresent()
-                        && places.putIfAbsent(decoded.get().number(), batch.seq()) == null) {
+                        && seqByCall.putIfAbsent(decoded.get().number(), batch.seq()) == null) {
                     replies.put(decoded.get().number(), reply.get());
                 }
             }
@@ -230,8 +232,8 @@ public final class ClientHistory {
         }
         // Report the causes before the symptoms that clients saw.
         specification.findings().forEach(finding -> findings.report(Check.REPLAY, finding));
-        checkOrderedReplies(places, replies);
-        reads.removeIf(read -> mayBeAheadOfLog(read, places, agreed.size()));
+        checkOrderedReplies(seqByCall, replies);
+        reads.removeIf(read -> mayBeAheadOfLog(read, seqByCall, agreed.size()));
         for (Invocation read : reads) {
             reportRead(read);
         }
@@ -259,7 +261,7 @@ public final class ClientHistory {
             long seq,
             Effect.OperationCall executed,
             ResultBudget.Meter meter,
-            Map<Long, Long> places,
+            Map<Long, Long> seqByCall,
             Map<Long, KeyModel.Response> replies,
             Map<String, List<ValueVersion>> versions) {
         Optional<Call> call = Call.decode(executed.operation());
@@ -274,12 +276,12 @@ public final class ClientHistory {
             return;
         }
         ofKey.add(new ValueVersion(seq, outcome.value()));
-        if (places.putIfAbsent(call.get().number(), seq) == null) {
+        if (seqByCall.putIfAbsent(call.get().number(), seq) == null) {
             replies.put(call.get().number(), outcome.response());
         }
     }
 
-    private void checkOrderedReply(Invocation record, long place, Optional<KeyModel.Response> expected) {
+    private void checkOrderedReply(Invocation record, long executedSeq, Optional<KeyModel.Response> expected) {
         if (!record.response.equals(expected)) {
             findings.report(
                     Check.REPLAY,
@@ -287,10 +289,10 @@ public final class ClientHistory {
                             + "`, but replaying the log gives "
                             + expected.map(Object::toString).orElse("no result"));
         }
-        if (place < record.minSeq) {
+        if (executedSeq < record.minSeq) {
             findings.report(
                     Check.REPLAY,
-                    "`" + record.call + "` was executed at sequence number " + place
+                    "`" + record.call + "` was executed at sequence number " + executedSeq
                             + ", but it was submitted after a reply for sequence number " + record.minSeq);
         }
     }

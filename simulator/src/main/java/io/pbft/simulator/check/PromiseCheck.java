@@ -117,20 +117,20 @@ final class PromiseCheck {
         }
     }
 
-    private void checkUniqueAndDurable(VoteKey place, long content, JournalEntry.Kind kind) {
-        Long before = sentVoteHashes.putIfAbsent(place, content);
+    private void checkUniqueAndDurable(VoteKey key, long content, JournalEntry.Kind kind) {
+        Long before = sentVoteHashes.putIfAbsent(key, content);
         if (before != null) {
             if (before != content) {
-                findings.report(Check.PROMISES, "replica " + place.replica + " signed two versions of its " + place);
+                findings.report(Check.PROMISES, "replica " + key.replica + " signed two versions of its " + key);
             }
             return;
         }
         boolean byView = kind == JournalEntry.Kind.PROPOSAL
                 || kind == JournalEntry.Kind.PREPARE
                 || kind == JournalEntry.Kind.COMMIT;
-        if (!journals.covers(place.replica, kind, place.seq, byView ? place.view : 0)) {
+        if (!journals.covers(key.replica, kind, key.seq, byView ? key.view : 0)) {
             findings.report(
-                    Check.PERSISTENCE, "replica " + place.replica + " sent its " + place + " before it was durable");
+                    Check.PERSISTENCE, "replica " + key.replica + " sent its " + key + " before it was durable");
         }
     }
 }

@@ -206,9 +206,9 @@ final class ProtocolModel {
         throw new IllegalStateException("a step that the model does not know: " + step);
     }
 
-    private @Nullable String propose(ModelStep.Propose s, SlotId place) {
+    private @Nullable String propose(ModelStep.Propose s, SlotId slotId) {
         ReplicaState r = replicaStates[s.by()];
-        if (s.batch().equals(sentMessages.prePrepares.get(place))) {
+        if (s.batch().equals(sentMessages.prePrepares.get(slotId))) {
             return null;
         } else if (r.status != Status.NORMAL || r.view != s.view()) {
             return "it is not in that view";
@@ -218,14 +218,14 @@ final class ProtocolModel {
             return "it may have proposed a different batch before it crashed";
         } else if (checkInEra(r, s.seq()) != null) {
             return checkInEra(r, s.seq());
-        } else if (sentMessages.prePrepares.containsKey(place)) {
-            return "it has already proposed batch " + sentMessages.prePrepares.get(place);
+        } else if (sentMessages.prePrepares.containsKey(slotId)) {
+            return "it has already proposed batch " + sentMessages.prePrepares.get(slotId);
         } else if (s.seq() <= r.viewPlan.lastSeq()) {
             return "its NEW-VIEW already covers that sequence number";
         } else if (s.seq() > r.stableSeq + r.window - (s.batch().equals(nullBatchId) ? 0 : r.checkpointInterval)) {
             return "that sequence number is beyond the part of the log window that a primary may use";
         }
-        sentMessages.prePrepares.put(place, s.batch());
+        sentMessages.prePrepares.put(slotId, s.batch());
         return null;
     }
 
@@ -261,13 +261,13 @@ final class ProtocolModel {
         return null;
     }
 
-    private @Nullable String checkMayVote(ReplicaState r, SlotId place, String batch) {
-        String carried = r.reproposedBatch(place.seq());
-        if (r.status != Status.NORMAL || r.view != place.view()) {
+    private @Nullable String checkMayVote(ReplicaState r, SlotId slotId, String batch) {
+        String carried = r.reproposedBatch(slotId.seq());
+        if (r.status != Status.NORMAL || r.view != slotId.view()) {
             return "it is not in that view";
-        } else if (checkInEra(r, place.seq()) != null) {
-            return checkInEra(r, place.seq());
-        } else if (!inWindow(r, place.seq())) {
+        } else if (checkInEra(r, slotId.seq()) != null) {
+            return checkInEra(r, slotId.seq());
+        } else if (!inWindow(r, slotId.seq())) {
             return "that sequence number is outside its log window";
         } else if (carried != null && !carried.equals(batch)) {
             return "the NEW-VIEW assigns batch " + carried + " to that sequence number";
@@ -275,13 +275,13 @@ final class ProtocolModel {
         return null;
     }
 
-    private @Nullable String prepare(ModelStep.Prepare s, SlotId place) {
+    private @Nullable String prepare(ModelStep.Prepare s, SlotId slotId) {
         ReplicaState r = replicaStates[s.by()];
-        String before = sentMessages.prepares.votedBatch(s.by(), place);
+        String before = sentMessages.prepares.votedBatch(s.by(), slotId);
         if (s.batch().equals(before)) {
             return null;
         }
-        String refused = checkMayVote(r, place, s.batch());
+        String refused = checkMayVote(r, slotId, s.batch());
         if (refused != null) {
             return refused;
         } else if (members.primary(s.view()) == s.by()) {
@@ -290,33 +290,33 @@ final class ProtocolModel {
             return "it may have voted for a different batch before it crashed";
         } else if (before != null) {
             return "it has already sent a PREPARE for batch " + before;
-        } else if (!sentMessages.isProposed(place, s.batch())) {
+        } else if (!sentMessages.isProposed(slotId, s.batch())) {
             return "the primary has not sent a PRE-PREPARE for that batch";
         }
-        sentMessages.prepares.add(s.by(), place, s.batch());
+        sentMessages.prepares.add(s.by(), slotId, s.batch());
         return null;
     }
 
-    private @Nullable String commit(ModelStep.Commit s, SlotId place) {
+    private @Nullable String commit(ModelStep.Commit s, SlotId slotId) {
         ReplicaState r = replicaStates[s.by()];
-        String before = sentMessages.commits.votedBatch(s.by(), place);
+        String before = sentMessages.commits.votedBatch(s.by(), slotId);
         if (s.batch().equals(before)) {
             return null;
         }
-        String refused = checkMayVote(r, place, s.batch());
+        String refused = checkMayVote(r, slotId, s.batch());
         boolean agreed = members.primary(s.view()) == s.by()
                 || r.mayHaveVoted(s.seq())
-                || s.batch().equals(sentMessages.prepares.votedBatch(s.by(), place));
+                || s.batch().equals(sentMessages.prepares.votedBatch(s.by(), slotId));
         if (refused != null) {
             return refused;
         } else if (before != null) {
             return "it has already sent a COMMIT for batch " + before;
         } else if (!agreed) {
             return "it has not sent a PREPARE for that batch";
-        } else if (!sentMessages.prepared(place, s.batch())) {
+        } else if (!sentMessages.prepared(slotId, s.batch())) {
             return "the batch is not prepared";
         }
-        sentMessages.addCommit(s.by(), place, s.batch());
+        sentMessages.addCommit(s.by(), slotId, s.batch());
         recordIfCommitted(new ModelStep.Certificate(s.seq(), s.view(), s.batch()));
         return null;
     }
@@ -567,8 +567,8 @@ final class ProtocolModel {
         }
         sentMessages.newViews.put(s.view(), s.begins());
         for (int i = 0; i < s.begins().batches().size(); i++) {
-            SlotId place = new SlotId(s.view(), s.begins().stable() + 1 + i);
-            sentMessages.prePrepares.put(place, s.begins().batches().get(i));
+            SlotId slotId = new SlotId(s.view(), s.begins().stable() + 1 + i);
+            sentMessages.prePrepares.put(slotId, s.begins().batches().get(i));
         }
         setEnteredView(s.by(), s.view(), s.begins());
         return null;
@@ -616,9 +616,9 @@ final class ProtocolModel {
             return refused;
         }
         for (long seq = s.stable() + 1; seq <= r.stableSeq + r.window; seq++) {
-            SlotId place = new SlotId(r.view, seq);
-            boolean voted = sentMessages.prepares.votedBatch(s.by(), place) != null
-                    || (members.primary(r.view) == s.by() && sentMessages.prePrepares.containsKey(place));
+            SlotId slotId = new SlotId(r.view, seq);
+            boolean voted = sentMessages.prepares.votedBatch(s.by(), slotId) != null
+                    || (members.primary(r.view) == s.by() && sentMessages.prePrepares.containsKey(slotId));
             boolean covered = s.reservedView() == r.view && seq <= s.reservedUpTo();
             if (voted && !covered && !s.kept().contains(seq)) {
                 return "it has lost its vote for sequence number " + seq + " in view " + r.view

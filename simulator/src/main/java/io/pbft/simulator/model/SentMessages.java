@@ -32,17 +32,17 @@ final class SentMessages {
         }
 
         @Nullable
-        String votedBatch(int replica, SlotId place) {
-            return bySlot.getOrDefault(place, Map.of()).get(replica);
+        String votedBatch(int replica, SlotId slotId) {
+            return bySlot.getOrDefault(slotId, Map.of()).get(replica);
         }
 
-        void add(int replica, SlotId place, String batch) {
-            bySlot.computeIfAbsent(place, none -> new HashMap<>()).put(replica, batch);
+        void add(int replica, SlotId slotId, String batch) {
+            bySlot.computeIfAbsent(slotId, none -> new HashMap<>()).put(replica, batch);
         }
 
         Votes copy() {
             Map<SlotId, Map<Integer, String>> copy = new HashMap<>();
-            bySlot.forEach((place, votes) -> copy.put(place, new HashMap<>(votes)));
+            bySlot.forEach((slotId, votes) -> copy.put(slotId, new HashMap<>(votes)));
             return new Votes(copy);
         }
     }
@@ -97,9 +97,9 @@ final class SentMessages {
                 byzantineReplicas);
     }
 
-    private int voterCount(Votes votes, SlotId place, String batch, int without) {
+    private int voterCount(Votes votes, SlotId slotId, String batch, int without) {
         int count = 0;
-        Map<Integer, String> slotVotes = votes.bySlot.getOrDefault(place, Map.of());
+        Map<Integer, String> slotVotes = votes.bySlot.getOrDefault(slotId, Map.of());
         for (int replica : members.ids()) {
             if (replica != without && (byzantineReplicas.contains(replica) || batch.equals(slotVotes.get(replica)))) {
                 count++;
@@ -108,23 +108,23 @@ final class SentMessages {
         return count;
     }
 
-    boolean isProposed(SlotId place, String batch) {
-        return byzantineReplicas.contains(members.primary(place.view())) || batch.equals(prePrepares.get(place));
+    boolean isProposed(SlotId slotId, String batch) {
+        return byzantineReplicas.contains(members.primary(slotId.view())) || batch.equals(prePrepares.get(slotId));
     }
 
-    boolean prepared(SlotId place, String batch) {
-        return isProposed(place, batch)
-                && voterCount(prepares, place, batch, members.primary(place.view())) >= quorum.prepares();
+    boolean prepared(SlotId slotId, String batch) {
+        return isProposed(slotId, batch)
+                && voterCount(prepares, slotId, batch, members.primary(slotId.view())) >= quorum.prepares();
     }
 
-    boolean isCommitted(SlotId place, String batch) {
-        return voterCount(commits, place, batch, -1) >= quorum.quorum();
+    boolean isCommitted(SlotId slotId, String batch) {
+        return voterCount(commits, slotId, batch, -1) >= quorum.quorum();
     }
 
-    void addCommit(int by, SlotId place, String batch) {
-        commits.add(by, place, batch);
-        ModelStep.Certificate certificate = new ModelStep.Certificate(place.seq(), place.view(), batch);
-        prepared(by).merge(place.seq(), certificate, (known, other) -> known.view() > other.view() ? known : other);
+    void addCommit(int by, SlotId slotId, String batch) {
+        commits.add(by, slotId, batch);
+        ModelStep.Certificate certificate = new ModelStep.Certificate(slotId.seq(), slotId.view(), batch);
+        prepared(by).merge(slotId.seq(), certificate, (known, other) -> known.view() > other.view() ? known : other);
     }
 
     /** Returns the highest-view COMMIT of {@code replica} for each sequence number. */
@@ -135,8 +135,8 @@ final class SentMessages {
     /** Returns every combination of sequence number, view and batch that has a COMMIT. */
     Set<ModelStep.Certificate> allCommits() {
         Set<ModelStep.Certificate> all = new HashSet<>();
-        commits.bySlot.forEach((place, votes) ->
-                votes.values().forEach(batch -> all.add(new ModelStep.Certificate(place.seq(), place.view(), batch))));
+        commits.bySlot.forEach((slotId, votes) -> votes.values()
+                .forEach(batch -> all.add(new ModelStep.Certificate(slotId.seq(), slotId.view(), batch))));
         return all;
     }
 
@@ -145,7 +145,7 @@ final class SentMessages {
     SlotId anyVotedSlotAbove(long seq) {
         return Stream.of(prePrepares.keySet(), prepares.bySlot.keySet(), commits.bySlot.keySet())
                 .flatMap(Set::stream)
-                .filter(place -> place.seq() > seq)
+                .filter(slotId -> slotId.seq() > seq)
                 .findAny()
                 .orElse(null);
     }

@@ -265,10 +265,10 @@ final class ReportModel {
         }
         int last = violationEvent.getAsInt();
         violationSeq = seqOfEvent(last);
-        boolean[] matters = new boolean[messageContents.size()];
+        boolean[] relevant = new boolean[messageContents.size()];
         List<String> requests = requestsOf(violationSeq);
-        for (int i = 0; i < matters.length; i++) {
-            matters[i] = isRelevantToViolation(messageContents.get(i), requests)
+        for (int i = 0; i < relevant.length; i++) {
+            relevant[i] = isRelevantToViolation(messageContents.get(i), requests)
                     || isAcceptedReply(last, messageContents.get(i));
         }
         int[] known = new int[lanes.size()];
@@ -284,7 +284,7 @@ final class ReportModel {
             }
             if (event.kind().equals("deliver") && i <= known[event.laneIndex()]) {
                 SentMessage sent = messages.get(event.messageIndex());
-                if (matters[sent.contentIndex]) {
+                if (relevant[sent.contentIndex]) {
                     sent.inCausalPast = true;
                     known[sent.fromLane] = Math.max(known[sent.fromLane], sent.sendEvent);
                 }

@@ -43,8 +43,8 @@ public final class SimJournal implements Journal {
 
         /** Returns whether the entry exists, or was made obsolete by a stable checkpoint. */
         public boolean contains(JournalEntry.Kind kind, long seq, long view) {
-            EntryKey place = new EntryKey(kind, seq, view);
-            return durableEntries.containsKey(place) || isSuperseded(place, truncatedSeq);
+            EntryKey key = new EntryKey(kind, seq, view);
+            return durableEntries.containsKey(key) || isSuperseded(key, truncatedSeq);
         }
 
         public int size() {
@@ -84,14 +84,14 @@ public final class SimJournal implements Journal {
 
         /** Writes {@code entry} over a different entry, selected by {@code choice}. */
         private void putMisdirected(JournalEntry entry, long choice) {
-            List<EntryKey> places = new ArrayList<>(durableEntries.keySet());
-            places.remove(new EntryKey(entry.kind(), entry.seq(), entry.view()));
-            if (places.isEmpty()) {
+            List<EntryKey> keys = new ArrayList<>(durableEntries.keySet());
+            keys.remove(new EntryKey(entry.kind(), entry.seq(), entry.view()));
+            if (keys.isEmpty()) {
                 put(entry);
                 return;
             }
-            EntryKey place = places.get((int) Long.remainderUnsigned(choice, places.size()));
-            durableEntries.put(place, new JournalEntry(place.kind, place.seq, place.view, entry.content()));
+            EntryKey key = keys.get((int) Long.remainderUnsigned(choice, keys.size()));
+            durableEntries.put(key, new JournalEntry(key.kind, key.seq, key.view, entry.content()));
         }
 
         private static JournalEntry withFlippedBit(JournalEntry entry) {
@@ -107,10 +107,10 @@ public final class SimJournal implements Journal {
             durableEntries.entrySet().removeIf(at -> isSuperseded(at.getKey(), seq));
         }
 
-        private static boolean isSuperseded(EntryKey place, long seq) {
-            return switch (place.kind) {
-                case PROPOSAL, PREPARED, PREPARE, COMMIT, OUTCOME, CONFIRMED -> place.seq <= seq;
-                case CHECKPOINT -> place.seq < seq;
+        private static boolean isSuperseded(EntryKey key, long seq) {
+            return switch (key.kind) {
+                case PROPOSAL, PREPARED, PREPARE, COMMIT, OUTCOME, CONFIRMED -> key.seq <= seq;
+                case CHECKPOINT -> key.seq < seq;
                 case STABLE, VIEW_CHANGE, NEW_VIEW, RESERVED -> false;
             };
         }

@@ -129,9 +129,9 @@ public final class SimNetwork {
     /** Sends a message to every endpoint of {@code to}, with an additional delay of {@code extraMicros}. */
     public void send(int from, NodeId to, Message message, long extraMicros) {
         InFlightMessage parcel = toInFlightMessage(from, message);
-        for (int place : endpointsByNode.getOrDefault(to, List.of())) {
-            if (place != from && endpoints.get(place).isReachableFrom(from, events.now())) {
-                send(from, place, parcel, extraMicros);
+        for (int target : endpointsByNode.getOrDefault(to, List.of())) {
+            if (target != from && endpoints.get(target).isReachableFrom(from, events.now())) {
+                send(from, target, parcel, extraMicros);
             }
         }
     }

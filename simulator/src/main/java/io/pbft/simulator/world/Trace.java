@@ -54,7 +54,7 @@ public final class Trace {
     }
 
     /** Records a message that a Byzantine node is about to send, and the correct message that it replaces. */
-    public void recordForgery(String node, NodeId to, long key, String behaviour, Optional<Message> instead) {
+    public void recordForgery(String node, NodeId to, long key, String behaviour, Optional<Message> replacement) {
         addToHash("lie", SplitMix64.mix(key, to.index(), hashOf(behaviour)), hashOf(node));
         if (text.isPresent()) {
             StringBuilder out = startLine("lie");
@@ -62,7 +62,7 @@ public final class Trace {
             out.append(",\"b\":").append(to.index()).append(",\"detail\":\"").append(behaviour);
             out.append("\",\"to\":\"").append(to.isReplica() ? 'r' : 'c').append(to.index());
             out.append("\",\"key\":\"").append(Long.toHexString(key)).append('"');
-            instead.ifPresent(honest -> {
+            replacement.ifPresent(honest -> {
                 out.append(",\"instead\":{");
                 MessageFormatter.appendFields(honest, out);
                 out.append('}');

@@ -87,10 +87,10 @@ public final class Complaints {
         if (!isComplaining(state.self)) {
             return false;
         }
-        long against = state.members.ids().stream()
+        long complainers = state.members.ids().stream()
                 .filter(replica -> replica != state.primary() && (isComplaining(replica) || hasLeftView(replica)))
                 .count();
-        return against > state.quorum.replicas() - state.quorum.quorum();
+        return complainers > state.quorum.replicas() - state.quorum.quorum();
     }
 
     private boolean isComplaining(int replica) {

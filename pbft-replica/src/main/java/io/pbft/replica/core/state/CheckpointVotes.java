@@ -51,10 +51,10 @@ public final class CheckpointVotes {
             return earlier.statement().matches(checkpoint) ? null : earlier;
         }
         boolean usual = isRegular(checkpoint.seq());
-        List<Long> alike =
+        List<Long> sameKind =
                 votes.keySet().stream().filter(seq -> isRegular(seq) == usual).toList();
-        if (alike.size() > PER_SENDER_MAX) {
-            votes.remove(alike.get(0));
+        if (sameKind.size() > PER_SENDER_MAX) {
+            votes.remove(sameKind.get(0));
         }
         return null;
     }

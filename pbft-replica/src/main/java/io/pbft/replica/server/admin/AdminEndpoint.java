@@ -89,14 +89,14 @@ public final class AdminEndpoint implements AutoCloseable {
      *
      * @throws IOException if no loopback port is available or the file cannot be written
      */
-    public static AdminEndpoint open(Path file, long pid, Optional<InetSocketAddress> besides, Sources sources)
-            throws IOException {
+    public static AdminEndpoint open(
+            Path file, long pid, Optional<InetSocketAddress> configuredAddress, Sources sources) throws IOException {
         RequestThreads executor = new RequestThreads(CONCURRENT_REQUESTS_MAX, REQUEST_TIMEOUT);
         AdminEndpoint endpoint = new AdminEndpoint(new ArrayList<>(), executor, file);
         try {
             endpoint.listen(new InetSocketAddress(InetAddress.getByName("127.0.0.1"), 0), true, sources);
-            if (besides.isPresent()) {
-                endpoint.listenOnConfiguredAddress(besides.get(), sources);
+            if (configuredAddress.isPresent()) {
+                endpoint.listenOnConfiguredAddress(configuredAddress.get(), sources);
             }
             writeAddressFile(file, new Address(pid, endpoint.port()));
         } catch (IOException | RuntimeException e) {

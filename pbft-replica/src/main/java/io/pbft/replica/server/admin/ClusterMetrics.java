@@ -154,7 +154,7 @@ final class ClusterMetrics {
 
     private static double clockOffsetMillis(ClusterMonitor watch, int replica) {
         return watch.probeResults().stream()
-                .filter(sighting -> sighting.id() == replica)
+                .filter(probe -> probe.id() == replica)
                 .mapToLong(ProbeResult::certainClockOffsetMillis)
                 .sum();
     }

@@ -125,13 +125,13 @@ public final class StageTimer {
     }
 
     private synchronized void startQueueStage(Request request, long now) {
-        int place = slotIndex(request);
-        RequestArrival existing = arrivals[place];
+        int slot = slotIndex(request);
+        RequestArrival existing = arrivals[slot];
         // On a collision, keep the earlier request. Otherwise long waits would be underrepresented.
         if (existing == null
                 || (existing.proposed() && !existing.matches(request))
                 || now - existing.nanos() > ARRIVAL_EXPIRY_NANOS) {
-            arrivals[place] = new RequestArrival(request.client(), request.epoch(), request.firstNumber(), now, false);
+            arrivals[slot] = new RequestArrival(request.client(), request.epoch(), request.firstNumber(), now, false);
         }
     }
 
@@ -149,10 +149,10 @@ public final class StageTimer {
     }
 
     private synchronized void endQueueStage(Request request, long now) {
-        int place = slotIndex(request);
-        RequestArrival existing = arrivals[place];
+        int slot = slotIndex(request);
+        RequestArrival existing = arrivals[slot];
         if (existing != null && !existing.proposed() && existing.matches(request)) {
-            arrivals[place] = existing.asProposed();
+            arrivals[slot] = existing.asProposed();
             add(Stage.QUEUE, request.operations().size(), now - existing.nanos());
         }
     }
@@ -160,30 +160,30 @@ public final class StageTimer {
     /** See {@link io.pbft.replica.driver.DriverListener#onStageEntered}. */
     public synchronized void onStageEntered(long seq, Stage stage) {
         long now = clock.getAsLong();
-        int place = (int) seq & (BATCH_SLOTS - 1);
-        BatchTiming passage = batchTimings[place];
-        if (passage == null || passage.seq != seq) {
+        int slot = (int) seq & (BATCH_SLOTS - 1);
+        BatchTiming timing = batchTimings[slot];
+        if (timing == null || timing.seq != seq) {
             if (stage == Stage.PREPARE) {
-                batchTimings[place] = new BatchTiming(seq, now);
+                batchTimings[slot] = new BatchTiming(seq, now);
             }
-        } else if (stage == Stage.PREPARE || stage.compareTo(passage.stage) > 0) {
+        } else if (stage == Stage.PREPARE || stage.compareTo(timing.stage) > 0) {
             // Ignore earlier stages, because the local COMMIT may become durable after the peers' COMMITs formed a
             // quorum.
-            passage.enter(stage, now);
+            timing.enter(stage, now);
         }
     }
 
     /** See {@link io.pbft.replica.driver.DriverListener#onRepliesSent}. */
     public synchronized void onRepliesSent(long seq, int count) {
-        int place = (int) seq & (BATCH_SLOTS - 1);
-        BatchTiming passage = batchTimings[place];
-        if (passage == null || passage.seq != seq || passage.stage != Stage.REPLY) {
+        int slot = (int) seq & (BATCH_SLOTS - 1);
+        BatchTiming timing = batchTimings[slot];
+        if (timing == null || timing.seq != seq || timing.stage != Stage.REPLY) {
             return;
         }
-        batchTimings[place] = null;
-        passage.enter(Stage.REPLY, clock.getAsLong());
+        batchTimings[slot] = null;
+        timing.enter(Stage.REPLY, clock.getAsLong());
         for (Stage stage : EnumSet.range(Stage.PREPARE, Stage.REPLY)) {
-            add(stage, count, passage.nanos.getOrDefault(stage, 0L));
+            add(stage, count, timing.nanos.getOrDefault(stage, 0L));
         }
     }
 

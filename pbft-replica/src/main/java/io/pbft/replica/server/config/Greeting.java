@@ -205,8 +205,8 @@ public final class Greeting {
         int theirs = clientCount();
         int common = Math.min(theirs, local.clientCount());
         String[] digests = values.getOrDefault("clients.digests", "").split(",");
-        int place = theirs - common;
-        boolean same = place < digests.length && digests[place].equals(local.clientDigests.get(common));
+        int index = theirs - common;
+        boolean same = index < digests.length && digests[index].equals(local.clientDigests.get(common));
         return same ? common : -1;
     }
 

@@ -62,12 +62,12 @@ public final class StoredConfiguration {
     /**
      * Checks {@code cluster} against the stored configuration, and stores it.
      *
-     * @param crosses whether the replica continues from the previous era. The write is then skipped, because {@link
+     * @param continuesPreviousEra whether the replica continues from the previous era. The write is then skipped, because {@link
      *     EraStore} has just stored the configuration and every fsync delays clients
      * @throws ConfigException if the replica cannot run with this configuration
      * @throws io.pbft.checkpoint.StorageFailure if the data directory cannot be written
      */
-    public StoredConfiguration(ReplicaFolder directory, ClusterConfig cluster, boolean crosses) {
+    public StoredConfiguration(ReplicaFolder directory, ClusterConfig cluster, boolean continuesPreviousEra) {
         this.directory = directory;
         this.cluster = cluster;
         Optional<ClusterConfig> found = readInitialConfig();
@@ -106,11 +106,11 @@ public final class StoredConfiguration {
             requireSameParameter("window", eraStartConfig.parameters().window(), cluster.parameters());
         }
         // Operations before the start of an era are never re-executed, so earlier parameters can be dropped.
-        List<ExecutionParameters> fromTheBeginning =
+        List<ExecutionParameters> initialParameters =
                 List.of(ExecutionParametersChange.deriveParameters(0, eraStartConfig));
         if (!Files.exists(directory.terms())
-                || (newEra && !ExecutionParametersFile.read(directory.terms()).equals(fromTheBeginning))) {
-            ExecutionParametersFile.write(directory.terms(), fromTheBeginning);
+                || (newEra && !ExecutionParametersFile.read(directory.terms()).equals(initialParameters))) {
+            ExecutionParametersFile.write(directory.terms(), initialParameters);
         }
         if (cluster.administrators().exist() && found.isEmpty()) {
             directory.keepFirstCluster(cluster);
@@ -120,7 +120,7 @@ public final class StoredConfiguration {
         requireSameExecutionParameters(parameterHistory.get(parameterHistory.size() - 1));
         requireCompleteUpgrade();
         this.confirmedClients = before.clients();
-        if (!crosses) {
+        if (!continuesPreviousEra) {
             storeWithClients(confirmedClients);
         }
     }

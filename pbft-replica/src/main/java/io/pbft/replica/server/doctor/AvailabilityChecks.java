@@ -30,40 +30,40 @@ final class AvailabilityChecks {
     private AvailabilityChecks() {}
 
     /** Returns findings for the replicas that do not respond or that have halted. */
-    static List<Finding> checkReplicas(List<ProbeResult> seen) {
+    static List<Finding> checkReplicas(List<ProbeResult> probes) {
         AvailabilityChecks absences = new AvailabilityChecks();
-        seen.forEach(each -> absences.checkReplica(each, seen));
+        probes.forEach(each -> absences.checkReplica(each, probes));
         return absences.findings;
     }
 
     /** Returns findings for the replicas that wait for a service or a disk. They block the cluster if no quorum remains. */
     static List<Finding> checkStuckReplicas(Quorum quorum, List<ProbeResult> all) {
         List<ProbeResult> stuck = all.stream()
-                .filter(seen -> seen.reportsStuck() || seen.reportsStalledDisk())
+                .filter(probe -> probe.reportsStuck() || probe.reportsStalledDisk())
                 .toList();
         boolean blocks = quorum.replicas() - stuck.size() < quorum.quorum();
         return stuck.stream()
-                .map(seen -> seen.reportsStalledDisk() ? diskFinding(seen, blocks) : stuckFinding(seen, blocks))
+                .map(probe -> probe.reportsStalledDisk() ? diskFinding(probe, blocks) : stuckFinding(probe, blocks))
                 .toList();
     }
 
-    private static Finding diskFinding(ProbeResult seen, boolean blocks) {
+    private static Finding diskFinding(ProbeResult probe, boolean blocks) {
         return new Finding(
                 blocks,
-                Kind.DISK_STALLED.summary(seen.id()),
+                Kind.DISK_STALLED.summary(probe.id()),
                 "It reports that a write to its journal has been pending for "
-                        + DiskWatchdog.reportedStall(Diagnosis.status(seen))
+                        + DiskWatchdog.reportedStall(Diagnosis.status(probe))
                                 .orElseThrow()
                                 .amount() + " s.",
                 "Check the volume of its data directory and the kernel log (journalctl -k). The replica continues when"
                         + " the write completes, so keep the directory and do not rejoin.");
     }
 
-    private static Finding stuckFinding(ProbeResult seen, boolean blocks) {
-        StuckCall call = Objects.requireNonNull(Diagnosis.status(seen).stuck());
+    private static Finding stuckFinding(ProbeResult probe, boolean blocks) {
+        StuckCall call = Objects.requireNonNull(Diagnosis.status(probe).stuck());
         return new Finding(
                 blocks,
-                Kind.SERVICE_STUCK.summary(seen.id()),
+                Kind.SERVICE_STUCK.summary(probe.id()),
                 "It reports that " + call.describe() + ". Stack: "
                         + call.stack().stream().limit(STACK_FRAMES_MAX).collect(Collectors.joining(" < ")),
                 "If the call is only slow, wait. Otherwise stop that client, keep the data directories, and give the"
@@ -84,21 +84,21 @@ final class AvailabilityChecks {
         findings.add(new Finding(false, summary, detail, advice));
     }
 
-    private void checkReplica(ProbeResult seen, List<ProbeResult> all) {
-        if (seen.silent()) {
+    private void checkReplica(ProbeResult probe, List<ProbeResult> all) {
+        if (probe.silent()) {
             addFinding(
-                    Kind.STATUS_UNAVAILABLE.summary(seen.id()),
-                    "Probed at " + seen.address() + ": " + seen.problem() + ".",
+                    Kind.STATUS_UNAVAILABLE.summary(probe.id()),
+                    "Probed at " + probe.address() + ": " + probe.problem() + ".",
                     "If it runs version 0.1.0, upgrade it; otherwise check its load and retry. " + STUCK_HINT);
-        } else if (seen.news() == null) {
+        } else if (probe.report() == null) {
             addFinding(
-                    Kind.REPLICA_UNREACHABLE.summary(seen.id()),
-                    "Probed at " + seen.address() + ": " + seen.problem() + "." + describeConnectedPeers(seen, all),
-                    unreachableRemedy(seen));
-        } else if (Diagnosis.status(seen).halted() != null) {
+                    Kind.REPLICA_UNREACHABLE.summary(probe.id()),
+                    "Probed at " + probe.address() + ": " + probe.problem() + "." + describeConnectedPeers(probe, all),
+                    unreachableRemedy(probe));
+        } else if (Diagnosis.status(probe).halted() != null) {
             addFinding(
-                    Kind.REPLICA_HALTED.summary(seen.id()),
-                    "Reported cause: " + Diagnosis.status(seen).halted(),
+                    Kind.REPLICA_HALTED.summary(probe.id()),
+                    "Reported cause: " + Diagnosis.status(probe).halted(),
                     "Fix the cause and restart the replica normally.");
         }
     }
@@ -114,13 +114,13 @@ final class AvailabilityChecks {
     }
 
     /** Returns the remedy for an unreachable replica. */
-    private static String unreachableRemedy(ProbeResult seen) {
-        return switch (seen.problem()) {
+    private static String unreachableRemedy(ProbeResult probe) {
+        return switch (probe.problem()) {
             case ProbeResult.UNRESPONSIVE ->
                 "On its machine, find the process on that port (ss -ltnp). If it is paused, resume it"
                         + " with kill -CONT PID. Otherwise check its disk, memory and CPU. " + STUCK_HINT;
             case ProbeResult.CONNECT_TIMED_OUT ->
-                "Start its machine, or allow connections to " + seen.address()
+                "Start its machine, or allow connections to " + probe.address()
                         + " in the firewall. The replica itself may be healthy.";
             case ProbeResult.NO_SUCH_HOST -> "Correct the name in DNS, or in /etc/hosts of this machine.";
             case ProbeResult.LOOKUP_TIMED_OUT ->
@@ -137,15 +137,15 @@ final class AvailabilityChecks {
                 "Check with pbft config that this client is not revoked and has its current key. Otherwise compare"
                         + " cluster.json with the one on the replica's machine, and restart it if that was wrong.";
             case ProbeResult.CONNECTION_REFUSED ->
-                "If it is running, make it listen at " + seen.address() + ": check --listen, PBFT_LISTEN and the"
+                "If it is running, make it listen at " + probe.address() + ": check --listen, PBFT_LISTEN and the"
                         + " cluster.json of both machines. Otherwise read the end of its log, and start it on its"
-                        + " machine with: pbft replica --dir D --id " + seen.id() + ". If it is not unpacked yet,"
+                        + " machine with: pbft replica --dir D --id " + probe.id() + ". If it is not unpacked yet,"
                         + " add --pack with its pack." + Diagnosis.SERVICE_HINT;
             case ProbeResult.NOT_CONNECTED ->
                 "It may be stopped, or the address, firewall or cluster.json of either replica may be incorrect."
                         + " To find the cause, run pbft doctor in a directory with a client key.";
             default ->
-                "Check the network of this machine and its route to " + seen.address()
+                "Check the network of this machine and its route to " + probe.address()
                         + ", and whether the replica's machine is running.";
         };
     }
@@ -188,7 +188,7 @@ final class AvailabilityChecks {
                     "All of these replicas are reachable from here, but the connections between them are down.",
                     "Allow connections in both directions between its machine and: "
                             + working.stream()
-                                    .filter(seen -> unreached.contains(seen.id()))
+                                    .filter(probe -> unreached.contains(probe.id()))
                                     .map(ProbeResult::address)
                                     .collect(Collectors.joining(", "))
                             + ". If a replica listens only on loopback, start it with --listen 0.0.0.0."

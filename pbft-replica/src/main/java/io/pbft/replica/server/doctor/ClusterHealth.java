@@ -56,14 +56,14 @@ public record ClusterHealth(
     /** Diagnoses a cluster whose replicas sign with {@code scheme}. */
     public static ClusterHealth of(
             int self, ClusterConfig cluster, List<ProbeResult> replicas, SignatureScheme scheme) {
-        for (ProbeResult seen : replicas) {
+        for (ProbeResult probe : replicas) {
             // The current members reject a removed replica's connections, which is no sign of an outage.
-            if (seen.id() == self && Diagnosis.isRemoved(seen)) {
+            if (probe.id() == self && Diagnosis.isRemoved(probe)) {
                 return new ClusterHealth(
                         self,
                         "This replica was removed from the cluster. Ask a current member for the cluster's health.",
                         List.of(Diagnosis.replicaRemovedFinding(self)),
-                        List.of(seen));
+                        List.of(probe));
             }
         }
         Margin margin = Margin.of(cluster, replicas, scheme);

@@ -28,42 +28,42 @@ record Complaint(int reporter, int peer, Kind kind, String text) {
     /** Returns the most serious complaint of each running replica about each of these peers. */
     static List<Complaint> of(List<ProbeResult> running, List<Integer> peers) {
         List<Complaint> complaints = new ArrayList<>();
-        for (ProbeResult seen : running) {
+        for (ProbeResult probe : running) {
             for (int peer : peers) {
-                if (peer != seen.id()) {
-                    all(seen, peer).stream().findFirst().ifPresent(complaints::add);
+                if (peer != probe.id()) {
+                    all(probe, peer).stream().findFirst().ifPresent(complaints::add);
                 }
             }
         }
         return complaints;
     }
 
-    private static List<Complaint> all(ProbeResult seen, int peer) {
-        HealthReport report = Objects.requireNonNull(seen.news());
+    private static List<Complaint> all(ProbeResult probe, int peer) {
+        HealthReport report = Objects.requireNonNull(probe.report());
         List<Complaint> found = new ArrayList<>();
         if (report.liars().contains(peer)) {
             String text = "it signed conflicting messages. The proof cannot be verified here, so check it with"
                     + " pbft verify, and move it out of the evidence directory once it is outdated";
-            found.add(new Complaint(seen.id(), peer, Kind.EVIDENCE, text));
+            found.add(new Complaint(probe.id(), peer, Kind.EVIDENCE, text));
         }
         String different = observations(report, peer, VoteReport.Result.DIFFERED).stream()
                 .map(each -> each.type() + " at sequence number " + each.seq())
                 .collect(Collectors.joining(" and "));
         if (!different.isEmpty()) {
-            found.add(new Complaint(seen.id(), peer, Kind.DIFFERENT_VOTE, "it sent a different " + different));
+            found.add(new Complaint(probe.id(), peer, Kind.DIFFERENT_VOTE, "it sent a different " + different));
         }
         List<MessageType> missing = observations(report, peer, VoteReport.Result.MISSING).stream()
                 .map(Observation::type)
                 .toList();
         if (!missing.isEmpty()) {
             String types = missing.stream().map(MessageType::name).collect(Collectors.joining(", "));
-            found.add(new Complaint(seen.id(), peer, Kind.MISSING_VOTE, "its votes are missing (" + types + ")"));
+            found.add(new Complaint(probe.id(), peer, Kind.MISSING_VOTE, "its votes are missing (" + types + ")"));
         }
-        if (seen.concerns(Concern.Kind.STATE_DIFFERS).stream().anyMatch(concern -> concern.replica() == peer)) {
-            found.add(new Complaint(seen.id(), peer, Kind.OTHER, "it has a different state"));
+        if (probe.concerns(Concern.Kind.STATE_DIFFERS).stream().anyMatch(concern -> concern.replica() == peer)) {
+            found.add(new Complaint(probe.id(), peer, Kind.OTHER, "it has a different state"));
         }
         if (!report.status().connectedReplicas().contains(peer)) {
-            found.add(new Complaint(seen.id(), peer, Kind.OTHER, "it is not connected"));
+            found.add(new Complaint(probe.id(), peer, Kind.OTHER, "it is not connected"));
         }
         return found;
     }

@@ -72,7 +72,7 @@ public final class Diagnosis {
     /** Leaves out a replica that waits for a service or its disk, because the rest of its status may be out of date. */
     static List<ProbeResult> running(List<ProbeResult> probes) {
         return probes.stream()
-                .filter(seen -> seen.reportsRunning() && !seen.reportsStuck() && !seen.reportsStalledDisk())
+                .filter(probe -> probe.reportsRunning() && !probe.reportsStuck() && !probe.reportsStalledDisk())
                 .toList();
     }
 
@@ -98,7 +98,7 @@ public final class Diagnosis {
         diagnosis.checkStateSize();
         diagnosis.findings.addAll(LearnerChecks.of(cluster.quorum(), all));
         diagnosis.checkRenewals(cluster.era());
-        diagnosis.runningReplicas.forEach(seen -> diagnosis.findings.addAll(LedgerChecks.of(seen)));
+        diagnosis.runningReplicas.forEach(probe -> diagnosis.findings.addAll(LedgerChecks.of(probe)));
         diagnosis.findings.addAll(PeerReportChecks.of(cluster, diagnosis.runningReplicas));
         diagnosis.findings.addAll(ServiceChecks.of(cluster.quorum(), diagnosis.runningReplicas));
         diagnosis.findings.addAll(CharterChecks.of(cluster.charter(), cluster.quorum()));
@@ -148,22 +148,22 @@ public final class Diagnosis {
 
     private static long countReporting(List<ProbeResult> all, Concern.Kind kind) {
         return all.stream()
-                .filter(seen -> seen.reportsRunning() && !seen.concerns(kind).isEmpty())
+                .filter(probe -> probe.reportsRunning() && !probe.concerns(kind).isEmpty())
                 .count();
     }
 
     /** If a quorum times out together, the probing machine is more likely overloaded than the replicas paused. */
     private static boolean didQuorumTimeOut(Quorum quorum, List<ProbeResult> all) {
-        return all.stream().allMatch(seen -> seen.news() == null)
+        return all.stream().allMatch(probe -> probe.report() == null)
                 && all.stream().anyMatch(Diagnosis::isUnresponsive)
                 && all.stream()
-                                .filter(seen -> isUnresponsive(seen) || seen.silent())
+                                .filter(probe -> isUnresponsive(probe) || probe.silent())
                                 .count()
                         >= quorum.quorum();
     }
 
-    private static boolean isUnresponsive(ProbeResult seen) {
-        return seen.problem().equals(ProbeResult.UNRESPONSIVE);
+    private static boolean isUnresponsive(ProbeResult probe) {
+        return probe.problem().equals(ProbeResult.UNRESPONSIVE);
     }
 
     /** Reports the timeouts without blaming individual replicas. */
@@ -178,31 +178,31 @@ public final class Diagnosis {
                         + " Otherwise retry, possibly from another machine."
                         + " Check the load on this machine with: uptime");
         findings.addAll(AvailabilityChecks.checkReplicas(
-                probes.stream().filter(seen -> !isUnresponsive(seen)).toList()));
+                probes.stream().filter(probe -> !isUnresponsive(probe)).toList()));
     }
 
-    static boolean isVoting(ProbeResult seen) {
-        return isAbleToVote(seen) && status(seen).state().equals("NORMAL");
+    static boolean isVoting(ProbeResult probe) {
+        return isAbleToVote(probe) && status(probe).state().equals("NORMAL");
     }
 
     /** Returns whether the replica would vote if it had a quorum. */
-    static boolean isAbleToVote(ProbeResult seen) {
-        return seen.reportsRunning()
-                && !seen.reportsStalledDisk()
+    static boolean isAbleToVote(ProbeResult probe) {
+        return probe.reportsRunning()
+                && !probe.reportsStalledDisk()
                 && List.of("NORMAL", Readiness.NO_QUORUM, "VIEW_CHANGE")
-                        .contains(status(seen).state());
+                        .contains(status(probe).state());
     }
 
-    private boolean isConnectedToQuorum(ProbeResult seen) {
-        return Readiness.hasQuorum(quorum, status(seen).connectedReplicas().size());
+    private boolean isConnectedToQuorum(ProbeResult probe) {
+        return Readiness.hasQuorum(quorum, status(probe).connectedReplicas().size());
     }
 
     /** Returns the status of a replica that responded. */
-    static ReplicaStatus status(ProbeResult seen) {
-        if (seen.news() == null) {
-            throw new IllegalStateException("replica " + seen.id() + " gave no answer");
+    static ReplicaStatus status(ProbeResult probe) {
+        if (probe.report() == null) {
+            throw new IllegalStateException("replica " + probe.id() + " gave no answer");
         }
-        return seen.news().status();
+        return probe.report().status();
     }
 
     private void addFinding(boolean blocks, Finding.Summary summary, String detail, String advice) {
@@ -245,7 +245,7 @@ public final class Diagnosis {
                 && silent == 0
                 && quorum.quorum() < quorum.replicas()
                 && !doStatesDiffer(quorum, probes)) {
-            List<Integer> excluded = idsNotMatching(seen -> margin.voters().contains(seen.id()));
+            List<Integer> excluded = idsNotMatching(probe -> margin.voters().contains(probe.id()));
             addFinding(
                     false,
                     Kind.NO_FAULT_MARGIN.summary(),
@@ -265,7 +265,7 @@ public final class Diagnosis {
 
     private List<Integer> idsNotMatching(Predicate<ProbeResult> condition) {
         return probes.stream()
-                .filter(seen -> !condition.test(seen) && !seen.silent())
+                .filter(probe -> !condition.test(probe) && !probe.silent())
                 .map(ProbeResult::id)
                 .toList();
     }
@@ -277,14 +277,14 @@ public final class Diagnosis {
     }
 
     private String quorumRemedy(long up) {
-        boolean off = probes.stream().allMatch(seen -> seen.problem().equals(ProbeResult.CONNECTION_REFUSED));
-        return off && probes.stream().allMatch(seen -> seen.address().startsWith("127."))
+        boolean off = probes.stream().allMatch(probe -> probe.problem().equals(ProbeResult.CONNECTION_REFUSED));
+        return off && probes.stream().allMatch(probe -> probe.address().startsWith("127."))
                 ? "Start all of them with: pbft up --dir D." + SERVICE_HINT
                 : "Bring back " + (quorum.quorum() - up) + " of them; the findings below explain each failure.";
     }
 
-    static boolean isRemoved(ProbeResult seen) {
-        return seen.reportsRunning() && status(seen).state().equals(Readiness.REMOVED);
+    static boolean isRemoved(ProbeResult probe) {
+        return probe.reportsRunning() && status(probe).state().equals(Readiness.REMOVED);
     }
 
     static Finding replicaRemovedFinding(int id) {
@@ -296,27 +296,27 @@ public final class Diagnosis {
                         + " systemctl disable --now pbft@" + id);
     }
 
-    static boolean isRepairPending(ProbeResult seen) {
-        return status(seen).state().equals("REJOINING")
-                && status(seen).events().getOrDefault(CoreEvent.REPAIR.name(), 0L) > 0;
+    static boolean isRepairPending(ProbeResult probe) {
+        return status(probe).state().equals("REJOINING")
+                && status(probe).events().getOrDefault(CoreEvent.REPAIR.name(), 0L) > 0;
     }
 
     /** The event may belong to an earlier transfer. Before release 0.7.0, the sources did not reveal a stall. */
-    private static boolean lacksLostParts(ProbeResult seen, TransferReport transfer) {
-        boolean isOld = seen.news() != null && seen.news().version().matches("0\\.[1-6]\\..*");
+    private static boolean lacksLostParts(ProbeResult probe, TransferReport transfer) {
+        boolean isOld = probe.report() != null && probe.report().version().matches("0\\.[1-6]\\..*");
         boolean isStalled =
                 transfer.sources().stream().allMatch(source -> source.state().matches("LACKS_IT|BANNED"));
-        return (isOld || isStalled) && status(seen).events().getOrDefault(CoreEvent.STATE_PARTS_LOST.name(), 0L) > 0;
+        return (isOld || isStalled) && status(probe).events().getOrDefault(CoreEvent.STATE_PARTS_LOST.name(), 0L) > 0;
     }
 
-    private void checkReplica(ProbeResult seen) {
-        ReplicaStatus status = status(seen);
-        if (isRemoved(seen)) {
-            findings.add(replicaRemovedFinding(seen.id()));
-        } else if (status.transfer() != null && lacksLostParts(seen, status.transfer())) {
+    private void checkReplica(ProbeResult probe) {
+        ReplicaStatus status = status(probe);
+        if (isRemoved(probe)) {
+            findings.add(replicaRemovedFinding(probe.id()));
+        } else if (status.transfer() != null && lacksLostParts(probe, status.transfer())) {
             addFinding(
                     false,
-                    Kind.STATE_PARTS_LOST.summary(seen.id()),
+                    Kind.STATE_PARTS_LOST.summary(probe.id()),
                     status.transfer().entriesMissing() + " of "
                             + status.transfer().entries() + " entries of checkpoint "
                             + status.transfer().seq() + " are missing. Its log lists them.",
@@ -325,19 +325,19 @@ public final class Diagnosis {
         } else if (status.transfer() != null) {
             addFinding(
                     false,
-                    Kind.STATE_TRANSFER.summary(seen.id()),
+                    Kind.STATE_TRANSFER.summary(probe.id()),
                     status.transfer().bytesReceived() / 1_000_000 + " of about "
                             + status.transfer().bytesExpected() / 1_000_000 + " MB of checkpoint "
                             + status.transfer().seq() + " have arrived"
                             + status.transfer().timeInWords() + ".",
                     "Wait until it is ready." + STOP_HINT);
-        } else if (isRepairPending(seen)) {
+        } else if (isRepairPending(probe)) {
             List<Integer> awaited = members.ids().stream()
                     .filter(id -> status.concerns().contains(new Concern(Concern.Kind.REPAIR_AWAITS, id, 0)))
                     .toList();
             addFinding(
                     false,
-                    Kind.REPAIR_PENDING.summary(seen.id()),
+                    Kind.REPAIR_PENDING.summary(probe.id()),
                     awaited.isEmpty()
                             ? "It is waiting for a quorum to certify the repaired state."
                             : "It is waiting until replicas " + awaited + " accept the repair, because they may have"
@@ -347,11 +347,11 @@ public final class Diagnosis {
         } else if (status.state().equals("REJOINING")) {
             addFinding(
                     false,
-                    Kind.REJOINING.summary(seen.id()),
+                    Kind.REJOINING.summary(probe.id()),
                     "It was started with --rejoin and is waiting for a later checkpoint.",
                     "Wait; this takes a few seconds if its peers are healthy." + STOP_HINT);
         }
-        checkDisk(seen, status);
+        checkDisk(probe, status);
     }
 
     /** Returns a finding if a replica is low on disk space. A negative {@code freeBytes} means unknown. */
@@ -380,7 +380,7 @@ public final class Diagnosis {
     /** Needs the reports of more than f replicas, so that a faulty or lagging one cannot cause the finding. */
     private void checkStateSize() {
         List<SettingsStatus> near = runningReplicas.stream()
-                .map(ProbeResult::news)
+                .map(ProbeResult::report)
                 .filter(Objects::nonNull)
                 .map(HealthReport::settings)
                 .filter(size -> size.limitBytes() > 0 && size.stateBytes() >= NEAR_LIMIT_FRACTION * size.limitBytes())
@@ -397,15 +397,16 @@ public final class Diagnosis {
         }
     }
 
-    private void checkDisk(ProbeResult seen, ReplicaStatus status) {
-        checkDiskSpace(seen.id(), seen.news() == null ? -1 : seen.news().freeBytes())
+    private void checkDisk(ProbeResult probe, ReplicaStatus status) {
+        checkDiskSpace(probe.id(), probe.report() == null ? -1 : probe.report().freeBytes())
                 .ifPresent(findings::add);
-        checkCopyOnWrite(seen.id(), seen.news() == null ? "" : seen.news().copyOnWrite())
+        checkCopyOnWrite(
+                        probe.id(), probe.report() == null ? "" : probe.report().copyOnWrite())
                 .ifPresent(findings::add);
         if (status.disk().damaged() > 0 || !status.disk().journal().isEmpty()) {
             addFinding(
                     false,
-                    Kind.DISK_FAILING.summary(seen.id()),
+                    Kind.DISK_FAILING.summary(probe.id()),
                     status.disk().damaged() + " state records were corrupt, "
                             + status.disk().repaired()
                             + " were refetched"
@@ -420,16 +421,16 @@ public final class Diagnosis {
 
     private void checkViews() {
         Map<Long, Integer> inView = new TreeMap<>();
-        runningReplicas.forEach(seen -> inView.merge(status(seen).view(), 1, Integer::sum));
-        for (ProbeResult seen : runningReplicas) {
-            ReplicaStatus status = status(seen);
+        runningReplicas.forEach(probe -> inView.merge(status(probe).view(), 1, Integer::sum));
+        for (ProbeResult probe : runningReplicas) {
+            ReplicaStatus status = status(probe);
             // A replica without a quorum of connections is already covered by a connectivity finding.
-            if (!status.state().equals("VIEW_CHANGE") || !isConnectedToQuorum(seen)) {
+            if (!status.state().equals("VIEW_CHANGE") || !isConnectedToQuorum(probe)) {
                 continue;
             }
             boolean alone = inView.getOrDefault(status.view(), 0) < quorum.weak();
             Finding.Summary summary =
-                    (alone ? Kind.ISOLATED_VIEW_CHANGE : Kind.VIEW_CHANGE).summary(seen.id(), status.view());
+                    (alone ? Kind.ISOLATED_VIEW_CHANGE : Kind.VIEW_CHANGE).summary(probe.id(), status.view());
             if (runningReplicas.stream().anyMatch(Diagnosis::isRepairPending)) {
                 addFinding(
                         false,
@@ -454,17 +455,18 @@ public final class Diagnosis {
 
     /** Uses the count that at least f + 1 replicas observed, because one of them is correct. */
     private void checkPrimaryChanges() {
-        List<List<Integer>> seen = runningReplicas.stream()
-                .flatMap(probe -> Stream.ofNullable(probe.news()))
+        List<List<Integer>> longestFirst = runningReplicas.stream()
+                .flatMap(probe -> Stream.ofNullable(probe.report()))
                 .map(HealthReport::replacedPrimaries)
                 .sorted(Comparator.comparingInt((List<Integer> replaced) -> replaced.size())
                         .reversed())
                 .toList();
-        if (seen.size() < quorum.weak() || seen.get(quorum.weak() - 1).size() <= primaryChangesMax) {
+        if (longestFirst.size() < quorum.weak()
+                || longestFirst.get(quorum.weak() - 1).size() <= primaryChangesMax) {
             return;
         }
         Map<Integer, Integer> times = new TreeMap<>();
-        seen.get(quorum.weak() - 1).forEach(replica -> times.merge(replica, 1, Integer::sum));
+        longestFirst.get(quorum.weak() - 1).forEach(replica -> times.merge(replica, 1, Integer::sum));
         addFinding(
                 false,
                 Kind.FREQUENT_VIEW_CHANGES.summary(),
@@ -484,15 +486,15 @@ public final class Diagnosis {
                 .sorted((a, b) -> Long.compare(a.clockAheadMillis(), b.clockAheadMillis()))
                 .skip(runningReplicas.isEmpty() ? 0 : (runningReplicas.size() - 1) / 2)
                 .findFirst();
-        for (ProbeResult seen : runningReplicas) {
-            long ahead = seen.clockAheadMillis()
+        for (ProbeResult probe : runningReplicas) {
+            long ahead = probe.clockAheadMillis()
                     - middle.map(ProbeResult::clockAheadMillis).orElse(0L);
             // With fewer reports, the median could be a faulty replica's clock.
             if (runningReplicas.size() > 2 * quorum.faulty()
-                    && Math.abs(ahead) - seen.roundTripMillis() > clockSkewMillis / 2) {
+                    && Math.abs(ahead) - probe.roundTripMillis() > clockSkewMillis / 2) {
                 addFinding(
                         false,
-                        Kind.CLOCK_SKEW.summary(seen.id()),
+                        Kind.CLOCK_SKEW.summary(probe.id()),
                         "It is " + Math.abs(ahead) / 1_000.0 + " s " + (ahead > 0 ? "ahead of" : "behind")
                                 + " its peers' clocks. With more than " + quorum.faulty()
                                 + " such clocks, operations may see an incorrect time.",
@@ -513,7 +515,7 @@ public final class Diagnosis {
     /** Returns the highest sequence number that f + 1 replicas claim to have executed, or 0 if fewer are running. */
     static long executedByCorrectReplica(Quorum quorum, List<ProbeResult> running) {
         return running.stream()
-                .map(seen -> status(seen).lastExecuted())
+                .map(probe -> status(probe).lastExecuted())
                 .sorted(Comparator.reverseOrder())
                 .skip(quorum.faulty())
                 .findFirst()
@@ -522,18 +524,18 @@ public final class Diagnosis {
 
     private void checkLagAndVersions() {
         long furthest = executedByCorrectReplica(quorum, runningReplicas);
-        for (ProbeResult seen : runningReplicas) {
-            ReplicaStatus status = status(seen);
+        for (ProbeResult probe : runningReplicas) {
+            ReplicaStatus status = status(probe);
             if (furthest - status.lastExecuted() > window && status.transfer() == null) {
                 addFinding(
                         false,
-                        Kind.REPLICA_LAGGING.summary(seen.id()),
+                        Kind.REPLICA_LAGGING.summary(probe.id()),
                         "It has executed up to " + status.lastExecuted() + ", and its peers up to " + furthest + ".",
                         "Check its CPU, disk and network load." + STOP_HINT);
             }
         }
         String versions = runningReplicas.stream()
-                .map(seen -> seen.news() == null ? "" : seen.news().version())
+                .map(probe -> probe.report() == null ? "" : probe.report().version())
                 .distinct()
                 .collect(Collectors.joining(", "));
         if (versions.contains(",")) {
@@ -546,12 +548,12 @@ public final class Diagnosis {
     }
 
     private void checkDivergence() {
-        for (ProbeResult seen : runningReplicas) {
-            long mismatchCount = status(seen).events().getOrDefault(CoreEvent.CHECKPOINT_DIVERGED.name(), 0L);
+        for (ProbeResult probe : runningReplicas) {
+            long mismatchCount = status(probe).events().getOrDefault(CoreEvent.CHECKPOINT_DIVERGED.name(), 0L);
             if (mismatchCount >= DIVERGENCE_THRESHOLD) {
                 addFinding(
                         false,
-                        Kind.REPLICA_DIVERGES.summary(seen.id()),
+                        Kind.REPLICA_DIVERGES.summary(probe.id()),
                         "Since its start it had to replace its state " + mismatchCount + " times.",
                         "Check whether it runs a different build of the application. If not, the state machine may not"
                                 + " be deterministic; test it with SimulatedCluster. Otherwise its memory or disk is"
@@ -566,7 +568,7 @@ public final class Diagnosis {
         for (RecoveryPolicy.Agent agent : era.recovery().agents()) {
             long overdueMillis = agent.renewedMillis() + era.recovery().periodMillis() * 3 / 2;
             long witnesses = runningReplicas.stream()
-                    .flatMap(seen -> Stream.ofNullable(seen.news()))
+                    .flatMap(probe -> Stream.ofNullable(probe.report()))
                     .filter(report -> report.status().era() == era.number() && report.timeMillis() > overdueMillis)
                     .count();
             if (witnesses >= quorum.weak()) {

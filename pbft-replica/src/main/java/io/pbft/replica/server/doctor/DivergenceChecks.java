@@ -36,11 +36,11 @@ final class DivergenceChecks {
     /** Returns whether a replica reports a divergence, unless f + 1 replicas do not and fewer than f + 1 do. */
     static boolean isReported(Quorum quorum, List<ProbeResult> running) {
         long reporters = running.stream()
-                .filter(seen -> !seen.concerns(Concern.Kind.STATE_DIFFERS).isEmpty())
+                .filter(probe -> !probe.concerns(Concern.Kind.STATE_DIFFERS).isEmpty())
                 .count();
         long voters = running.stream()
-                .filter(seen -> Diagnosis.isVoting(seen)
-                        && seen.concerns(Concern.Kind.STATE_DIFFERS).isEmpty())
+                .filter(probe -> Diagnosis.isVoting(probe)
+                        && probe.concerns(Concern.Kind.STATE_DIFFERS).isEmpty())
                 .count();
         return reporters >= quorum.weak() || (reporters > 0 && voters < quorum.weak());
     }
@@ -67,12 +67,12 @@ final class DivergenceChecks {
         // Replicas with the same state report the same set of differing peers.
         Map<List<Integer>, List<Integer>> groups = new LinkedHashMap<>();
         List<Long> seqs = new ArrayList<>();
-        for (ProbeResult seen : running) {
-            List<Concern> different = seen.concerns(Concern.Kind.STATE_DIFFERS);
+        for (ProbeResult probe : running) {
+            List<Concern> different = probe.concerns(Concern.Kind.STATE_DIFFERS);
             if (!different.isEmpty()) {
                 seqs.add(different.get(0).amount());
                 groups.computeIfAbsent(different.stream().map(Concern::replica).toList(), first -> new ArrayList<>())
-                        .add(seen.id());
+                        .add(probe.id());
             }
         }
         if (!isReported(quorum, running)) {

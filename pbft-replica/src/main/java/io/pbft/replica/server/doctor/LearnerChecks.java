@@ -19,7 +19,7 @@ public final class LearnerChecks {
     public static List<Finding> of(Quorum quorum, List<ProbeResult> probes) {
         List<ProbeResult> running = Diagnosis.running(probes);
         List<List<Integer>> awaited = running.stream()
-                .map(seen -> seen.concerns(Concern.Kind.AWAITED).stream()
+                .map(probe -> probe.concerns(Concern.Kind.AWAITED).stream()
                         .map(Concern::replica)
                         .toList())
                 .toList();
@@ -31,8 +31,8 @@ public final class LearnerChecks {
 
     private static Finding check(Quorum quorum, List<ProbeResult> running, int id) {
         List<List<ServiceReport.Entry>> halts = running.stream()
-                .flatMap(seen -> Stream.ofNullable(
-                        Objects.requireNonNull(seen.news()).haltedLearners().get(id)))
+                .flatMap(probe -> Stream.ofNullable(
+                        Objects.requireNonNull(probe.report()).haltedLearners().get(id)))
                 .toList();
         String cancel = " To cancel the addition, run: pbft member remove --dir D " + id;
         if (halts.size() < quorum.weak()) {

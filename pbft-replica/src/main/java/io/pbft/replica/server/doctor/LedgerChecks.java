@@ -12,8 +12,8 @@ final class LedgerChecks {
 
     private LedgerChecks() {}
 
-    static List<Finding> of(ProbeResult seen) {
-        HealthReport health = seen.news();
+    static List<Finding> of(ProbeResult probe) {
+        HealthReport health = probe.report();
         LedgerStatus ledger = health == null ? null : health.status().ledger();
         if (health == null || ledger == null) {
             return List.of();
@@ -22,7 +22,7 @@ final class LedgerChecks {
         if (health.freeBytes() >= 0 && health.freeBytes() / FORECAST_DAYS < ledger.bytesPerDay()) {
             findings.add(new Finding(
                     false,
-                    Finding.Kind.LEDGER_FILLS_DISK.summary(seen.id()),
+                    Finding.Kind.LEDGER_FILLS_DISK.summary(probe.id()),
                     "It grows by " + ledger.bytesPerDay() / 1_000_000 + " MB per day, so the free "
                             + health.freeBytes() / 1_000_000 + " MB last about "
                             + Math.round(24.0 * health.freeBytes() / ledger.bytesPerDay()) + " hours.",
@@ -31,7 +31,7 @@ final class LedgerChecks {
         if (ledger.hasGaps()) {
             findings.add(new Finding(
                     false,
-                    Finding.Kind.LEDGER_GAPS.summary(seen.id()),
+                    Finding.Kind.LEDGER_GAPS.summary(probe.id()),
                     "It has yet to fetch or verify " + ledger.describeGaps() + ".",
                     "Wait while it copies them from its peers. Do not remove a replica or erase a "
                             + "disk in the meantime."));
@@ -39,7 +39,7 @@ final class LedgerChecks {
         if (ledger.corruptions() > 0) {
             findings.add(new Finding(
                     false,
-                    Finding.Kind.LEDGER_CORRUPT.summary(seen.id()),
+                    Finding.Kind.LEDGER_CORRUPT.summary(probe.id()),
                     "Its log names the file. It fetches the corrupt parts again.",
                     "Check the health of its disk, and whether another program writes to its data directory."));
         }

@@ -51,17 +51,17 @@ public record Margin(
 
         List<Verdict> verdicts = new ArrayList<>();
         List<ProbeResult> voters = new ArrayList<>();
-        for (ProbeResult seen : probes) {
+        for (ProbeResult probe : probes) {
 
             // A replica that is known to be down or recovering is not expected to vote.
             boolean shouldVote =
-                    Diagnosis.isAbleToVote(seen) && Diagnosis.status(seen).transfer() == null;
-            Optional<Verdict> verdict = Verdict.fromEvidence(seen.id(), running, verifier)
-                    .or(() -> Verdict.fromComplaints(seen.id(), complaints, cluster.quorum()))
+                    Diagnosis.isAbleToVote(probe) && Diagnosis.status(probe).transfer() == null;
+            Optional<Verdict> verdict = Verdict.fromEvidence(probe.id(), running, verifier)
+                    .or(() -> Verdict.fromComplaints(probe.id(), complaints, cluster.quorum()))
                     .filter(found -> shouldVote || found.kind() != Verdict.Kind.NOT_CONTRIBUTING);
             verdict.ifPresent(verdicts::add);
-            if (shouldVote && Diagnosis.isVoting(seen) && verdict.isEmpty() && members.contains(seen.id())) {
-                voters.add(seen);
+            if (shouldVote && Diagnosis.isVoting(probe) && verdict.isEmpty() && members.contains(probe.id())) {
+                voters.add(probe);
             }
         }
         List<Integer> ids = voters.stream().map(ProbeResult::id).toList();
@@ -74,7 +74,7 @@ public record Margin(
                                 + "."))
                 .toList();
         List<Integer> unobserved = ids.stream()
-                .filter(id -> voters.stream().anyMatch(seen -> seen.id() != id && !hasObservedCommit(seen, id)))
+                .filter(id -> voters.stream().anyMatch(probe -> probe.id() != id && !hasObservedCommit(probe, id)))
                 .toList();
         int spare = largestGroup(ids, doubts, cluster.quorum().quorum()).size()
                 - cluster.quorum().quorum();
@@ -82,7 +82,7 @@ public record Margin(
     }
 
     private static boolean hasObservedCommit(ProbeResult reporter, int peer) {
-        VoteReport votes = Objects.requireNonNull(reporter.news()).votes();
+        VoteReport votes = Objects.requireNonNull(reporter.report()).votes();
         return votes != null
                 && votes.observations().stream()
                         .anyMatch(each -> each.peer() == peer && each.type() == MessageType.COMMIT);

@@ -26,8 +26,8 @@ final class MarginChecks {
         List<Integer> holders = isProven
                 ? verdict.witnesses()
                 : running.stream()
-                        .filter(seen ->
-                                Objects.requireNonNull(seen.news()).liars().contains(verdict.replica()))
+                        .filter(probe ->
+                                Objects.requireNonNull(probe.report()).liars().contains(verdict.replica()))
                         .map(ProbeResult::id)
                         .toList();
         if (!isProven && holders.size() < quorum.weak()) {

@@ -75,8 +75,8 @@ final class PeerReportChecks {
     private void checkConfigurations() {
         Map<Integer, List<String>> differences = new TreeMap<>();
         Map<Integer, Integer> namedBy = new TreeMap<>();
-        for (ProbeResult seen : runningReplicas) {
-            Diagnosis.status(seen).otherConfigurations().forEach((other, description) -> {
+        for (ProbeResult probe : runningReplicas) {
+            Diagnosis.status(probe).otherConfigurations().forEach((other, description) -> {
                 differences.putIfAbsent(other, description);
                 namedBy.merge(other, 1, Integer::sum);
             });
@@ -103,9 +103,9 @@ final class PeerReportChecks {
 
         Map<Integer, List<Integer>> refusedBy = new TreeMap<>();
         Map<Integer, Set<String>> reasons = new TreeMap<>();
-        for (ProbeResult seen : runningReplicas) {
+        for (ProbeResult probe : runningReplicas) {
             for (int other : members.ids()) {
-                Set<String> byzantineReasons = new TreeSet<>(Diagnosis.status(seen)
+                Set<String> byzantineReasons = new TreeSet<>(Diagnosis.status(probe)
                         .refused()
                         .getOrDefault(NodeId.replica(other).toString(), Map.of())
                         .keySet());
@@ -113,7 +113,7 @@ final class PeerReportChecks {
                 if (!byzantineReasons.isEmpty()) {
                     refusedBy
                             .computeIfAbsent(other, suspect -> new ArrayList<>())
-                            .add(seen.id());
+                            .add(probe.id());
                     reasons.computeIfAbsent(other, suspect -> new TreeSet<>()).addAll(byzantineReasons);
                 }
             }
@@ -132,11 +132,11 @@ final class PeerReportChecks {
 
     private void checkSlowPrimaries() {
         Map<Integer, Set<Integer>> namedBy = new TreeMap<>();
-        for (ProbeResult seen : runningReplicas) {
-            Diagnosis.status(seen).concerns().stream()
+        for (ProbeResult probe : runningReplicas) {
+            Diagnosis.status(probe).concerns().stream()
                     .filter(concern -> concern.kind() == Concern.Kind.SLOW)
                     .forEach(concern -> namedBy.computeIfAbsent(concern.replica(), slow -> new TreeSet<>())
-                            .add(seen.id()));
+                            .add(probe.id()));
         }
         namedBy.forEach((slow, naming) -> {
             if (naming.size() >= quorum.weak()) {
@@ -161,14 +161,14 @@ final class PeerReportChecks {
                 "While this continues, each replica limits the client to 40 messages per second.");
     }
 
-    private void checkClientRejections(String reason, Kind kind, String meanwhile) {
+    private void checkClientRejections(String reason, Kind kind, String consequence) {
         Map<String, List<Integer>> refusedBy = new TreeMap<>();
-        for (ProbeResult seen : runningReplicas) {
-            Diagnosis.status(seen).refused().forEach((sender, reasons) -> {
+        for (ProbeResult probe : runningReplicas) {
+            Diagnosis.status(probe).refused().forEach((sender, reasons) -> {
                 if (sender.startsWith(CLIENT_PREFIX) && reasons.containsKey(reason)) {
                     refusedBy
                             .computeIfAbsent(sender.substring(CLIENT_PREFIX.length()), client -> new ArrayList<>())
-                            .add(seen.id());
+                            .add(probe.id());
                 }
             });
         }
@@ -176,7 +176,7 @@ final class PeerReportChecks {
             if (refusing.size() >= quorum.weak()) {
                 addFinding(
                         kind.summary(client),
-                        "Replicas " + refusing + " have rejected such requests since they started. " + meanwhile,
+                        "Replicas " + refusing + " have rejected such requests since they started. " + consequence,
                         clientRemedy(client));
             }
         });
@@ -199,9 +199,9 @@ final class PeerReportChecks {
 
     private void checkClientAbuse(Function<AbuseReport, List<Integer>> clients, Kind kind, String description) {
         Map<Integer, List<Integer>> namedBy = new TreeMap<>();
-        for (ProbeResult seen : runningReplicas) {
-            for (int client : clients.apply(abuseReport(seen))) {
-                namedBy.computeIfAbsent(client, first -> new ArrayList<>()).add(seen.id());
+        for (ProbeResult probe : runningReplicas) {
+            for (int client : clients.apply(abuseReport(probe))) {
+                namedBy.computeIfAbsent(client, first -> new ArrayList<>()).add(probe.id());
             }
         }
         // A correct replica that pauses blames the running call, so its report and a false one must not suffice.
@@ -219,7 +219,7 @@ final class PeerReportChecks {
     /** Unauthenticated peers may target a single replica, so one report is sufficient. */
     private void checkUnauthenticatedPeers() {
         List<ProbeResult> crowded = runningReplicas.stream()
-                .filter(seen -> !abuseReport(seen).strangers().isEmpty())
+                .filter(probe -> !abuseReport(probe).strangers().isEmpty())
                 .toList();
         if (!crowded.isEmpty()) {
             addFinding(
@@ -228,9 +228,9 @@ final class PeerReportChecks {
                     "In the last minute, new connections were rejected because unfinished TLS"
                             + " handshakes occupied the slots: "
                             + crowded.stream()
-                                    .map(seen -> "replica " + seen.id() + " reports "
+                                    .map(probe -> "replica " + probe.id() + " reports "
                                             + String.join(
-                                                    ", ", abuseReport(seen).strangers()))
+                                                    ", ", abuseReport(probe).strangers()))
                                     .collect(Collectors.joining("; "))
                             + ".",
                     "Configure a firewall to allow only replicas and clients. If these addresses are"
@@ -238,7 +238,7 @@ final class PeerReportChecks {
         }
     }
 
-    private static AbuseReport abuseReport(ProbeResult seen) {
-        return seen.news() == null ? AbuseReport.NONE : seen.news().nuisances();
+    private static AbuseReport abuseReport(ProbeResult probe) {
+        return probe.report() == null ? AbuseReport.NONE : probe.report().nuisances();
     }
 }

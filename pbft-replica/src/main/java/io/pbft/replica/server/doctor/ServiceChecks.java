@@ -15,8 +15,9 @@ final class ServiceChecks {
     private ServiceChecks() {}
 
     static List<Finding> of(Quorum quorum, List<ProbeResult> running) {
-        List<ServiceReport> reports =
-                running.stream().map(seen -> Diagnosis.status(seen).services()).toList();
+        List<ServiceReport> reports = running.stream()
+                .map(probe -> Diagnosis.status(probe).services())
+                .toList();
         List<ServiceCondition> conditions = ServiceCondition.confirmed(reports, quorum.weak());
         List<ServiceReport.Entry> needed = ServiceReport.confirmed(reports, quorum.weak()).stream()
                 .filter(service -> service.kind().equals(ServiceReport.PINNED)
@@ -26,14 +27,14 @@ final class ServiceChecks {
         return Stream.concat(
                         conditions.stream().flatMap(ServiceChecks::check),
                         running.stream()
-                                .flatMap(seen -> Stream.concat(
-                                        checkClassPath(seen, reports, quorum.weak()), checkJars(seen, needed))))
+                                .flatMap(probe -> Stream.concat(
+                                        checkClassPath(probe, reports, quorum.weak()), checkJars(probe, needed))))
                 .toList();
     }
 
     /** A replica that is ahead of its peers no longer reports the jar that it has replaced or retired. */
-    private static Stream<Finding> checkJars(ProbeResult seen, List<ServiceReport.Entry> needed) {
-        ServiceReport own = Diagnosis.status(seen).services();
+    private static Stream<Finding> checkJars(ProbeResult probe, List<ServiceReport.Entry> needed) {
+        ServiceReport own = Diagnosis.status(probe).services();
         return needed.stream()
                 .filter(jar -> !own.jars().contains(jar))
                 .filter(jar -> own.active().stream()
@@ -41,13 +42,13 @@ final class ServiceChecks {
                                 now.name().equals(jar.name()) && now.version() >= jar.version() && !now.equals(jar)))
                 .map(jar -> new Finding(
                         false,
-                        Kind.SERVICE_MISMATCH.summary(seen.id()),
+                        Kind.SERVICE_MISMATCH.summary(probe.id()),
                         "It lacks or cannot start the jar with " + jar.describe() + ", and will halt when it needs it.",
                         "Read its log. Put the jar in its --service directory, or add that option."));
     }
 
-    private static Stream<Finding> checkClassPath(ProbeResult seen, List<ServiceReport> reports, int needed) {
-        Set<String> own = Set.copyOf(Diagnosis.status(seen).services().classPath());
+    private static Stream<Finding> checkClassPath(ProbeResult probe, List<ServiceReport> reports, int needed) {
+        Set<String> own = Set.copyOf(Diagnosis.status(probe).services().classPath());
         List<Set<String>> known = reports.stream()
                 .map(report -> Set.copyOf(report.classPath()))
                 .filter(names -> !names.isEmpty())
@@ -67,7 +68,7 @@ final class ServiceChecks {
         }
         return Stream.of(new Finding(
                 false,
-                Kind.SERVICE_MISMATCH.summary(seen.id()),
+                Kind.SERVICE_MISMATCH.summary(probe.id()),
                 "Only some replicas have the services " + differing + ", so a call to them can cause a divergence.",
                 "Start all replicas with the same services before a client calls these."));
     }

@@ -48,9 +48,9 @@ public record StopCheck(Answer answer, List<String> reasons, List<String> notObs
             long fromSeq) {
         int quorum = cluster.quorum().quorum();
         List<ProbeResult> others =
-                probes.stream().filter(seen -> !stopping.contains(seen.id())).toList();
+                probes.stream().filter(probe -> !stopping.contains(probe.id())).toList();
         List<ProbeResult> voters = others.stream()
-                .filter(seen -> margin.voters().contains(seen.id()))
+                .filter(probe -> margin.voters().contains(probe.id()))
                 .toList();
         if (DivergenceChecks.isReported(cluster.quorum(), Diagnosis.running(probes))) {
             return notYes(
@@ -64,7 +64,7 @@ public record StopCheck(Answer answer, List<String> reasons, List<String> notObs
                 .filter(doubt -> ids.contains(doubt.reporter()) && ids.contains(doubt.peer()))
                 .toList();
         List<Doubt> gaps =
-                voters.stream().flatMap(seen -> gaps(seen, ids, fromSeq)).toList();
+                voters.stream().flatMap(probe -> gaps(probe, ids, fromSeq)).toList();
         List<Integer> group = Margin.largestGroup(
                 ids, Stream.concat(doubts.stream(), gaps.stream()).toList(), quorum);
         if (group.isEmpty()) {
@@ -75,7 +75,7 @@ public record StopCheck(Answer answer, List<String> reasons, List<String> notObs
                                     gaps.stream().map(Doubt::how))
                             .distinct()
                             .toList(),
-                    others.stream().filter(seen -> !isOlderRelease(seen)).count() >= quorum);
+                    others.stream().filter(probe -> !isOlderRelease(probe)).count() >= quorum);
         }
         return new StopCheck(Answer.YES, List.of(), notObserved(voters, group, fromSeq), false);
     }
@@ -84,34 +84,34 @@ public record StopCheck(Answer answer, List<String> reasons, List<String> notObs
         return new StopCheck(answer, reasons, List.of(), mayChange);
     }
 
-    private static boolean isOlderRelease(ProbeResult seen) {
-        return seen.news() != null && seen.news().votes() == null;
+    private static boolean isOlderRelease(ProbeResult probe) {
+        return probe.report() != null && probe.report().votes() == null;
     }
 
     /** A replica that does not respond to this machine may still vote, unless its peers have lost it too. */
     private static StopCheck tooFewVoters(int quorum, List<ProbeResult> others, Margin margin) {
         List<String> reasons = new ArrayList<>();
         int possible = 0;
-        for (ProbeResult seen : others) {
+        for (ProbeResult probe : others) {
             List<Verdict> verdicts = margin.verdicts().stream()
-                    .filter(verdict -> verdict.replica() == seen.id())
+                    .filter(verdict -> verdict.replica() == probe.id())
                     .toList();
-            if (margin.voters().contains(seen.id())) {
+            if (margin.voters().contains(probe.id())) {
                 possible++;
             } else if (!verdicts.isEmpty()) {
                 reasons.add(verdicts.get(0).describe());
-            } else if (seen.news() == null) {
-                reasons.add("Replica " + seen.id() + " does not respond: " + seen.problem() + ".");
-                possible += mayBeVoting(seen, others) ? 1 : 0;
+            } else if (probe.report() == null) {
+                reasons.add("Replica " + probe.id() + " does not respond: " + probe.problem() + ".");
+                possible += mayBeVoting(probe, others) ? 1 : 0;
             } else {
-                reasons.add("Replica " + seen.id() + " reports that it is not voting.");
+                reasons.add("Replica " + probe.id() + " reports that it is not voting.");
             }
         }
         reasons.add(
                 0,
                 "A quorum needs " + quorum + " replicas, and only "
                         + others.stream()
-                                .filter(seen -> margin.voters().contains(seen.id()))
+                                .filter(probe -> margin.voters().contains(probe.id()))
                                 .count()
                         + " of the remaining replicas are known to vote.");
         return notYes(possible >= quorum ? Answer.UNKNOWN : Answer.NO, reasons, others.size() >= quorum);
@@ -122,37 +122,37 @@ public record StopCheck(Answer answer, List<String> reasons, List<String> notObs
         return absent.silent()
                 || running.isEmpty()
                 || running.stream()
-                        .anyMatch(seen ->
-                                Diagnosis.status(seen).connectedReplicas().contains(absent.id()));
+                        .anyMatch(probe ->
+                                Diagnosis.status(probe).connectedReplicas().contains(absent.id()));
     }
 
     /** Returns the links on which a replica has not yet seen all recent votes. */
-    private static Stream<Doubt> gaps(ProbeResult seen, List<Integer> peers, long fromSeq) {
-        HealthReport report = Objects.requireNonNull(seen.news());
+    private static Stream<Doubt> gaps(ProbeResult probe, List<Integer> peers, long fromSeq) {
+        HealthReport report = Objects.requireNonNull(probe.report());
         VoteReport votes = report.votes();
-        List<Integer> others = peers.stream().filter(peer -> peer != seen.id()).toList();
+        List<Integer> others = peers.stream().filter(peer -> peer != probe.id()).toList();
         // Only the execution of a batch reveals whether it needs OUTCOMEs.
         if (votes == null || report.status().lastExecuted() < fromSeq) {
             String reason = votes == null
                     ? " runs a release before 0.8.0, which reports no observations."
                     : " has executed no batch since this check started.";
-            return others.stream().map(peer -> new Doubt(seen.id(), peer, "Replica " + seen.id() + reason));
+            return others.stream().map(peer -> new Doubt(probe.id(), peer, "Replica " + probe.id() + reason));
         }
         List<Integer> unseen = others.stream()
                 .filter(peer -> !votes.hasMatch(peer, MessageType.PREPARE, fromSeq)
                         || !votes.hasMatch(peer, MessageType.COMMIT, fromSeq)
                         || (votes.chainedSeq() >= fromSeq && !votes.hasMatch(peer, MessageType.OUTCOME, fromSeq)))
                 .toList();
-        String reason = "Replica " + seen.id() + " has not seen all recent votes of replicas " + unseen + ".";
-        return unseen.stream().map(peer -> new Doubt(seen.id(), peer, reason));
+        String reason = "Replica " + probe.id() + " has not seen all recent votes of replicas " + unseen + ".";
+        return unseen.stream().map(peer -> new Doubt(probe.id(), peer, reason));
     }
 
     /** Lists a type of vote unless it matched on every link of the group during this check. */
     private static List<String> notObserved(List<ProbeResult> voters, List<Integer> group, long fromSeq) {
         Stream<String> votes = VoteReport.TYPES.stream()
                 .filter(type -> !voters.stream()
-                        .filter(seen -> group.contains(seen.id()))
-                        .allMatch(seen -> hasMatches(seen, group, type, fromSeq)))
+                        .filter(probe -> group.contains(probe.id()))
+                        .allMatch(probe -> hasMatches(probe, group, type, fromSeq)))
                 .map(type -> type + " votes");
         Stream<String> others = Stream.of(
                 "a view change",
@@ -162,9 +162,9 @@ public record StopCheck(Answer answer, List<String> reasons, List<String> notObs
         return Stream.concat(votes, others).toList();
     }
 
-    private static boolean hasMatches(ProbeResult seen, List<Integer> peers, MessageType type, long fromSeq) {
-        VoteReport votes = Objects.requireNonNull(seen.news()).votes();
+    private static boolean hasMatches(ProbeResult probe, List<Integer> peers, MessageType type, long fromSeq) {
+        VoteReport votes = Objects.requireNonNull(probe.report()).votes();
         return votes != null
-                && peers.stream().allMatch(peer -> peer == seen.id() || votes.hasMatch(peer, type, fromSeq));
+                && peers.stream().allMatch(peer -> peer == probe.id() || votes.hasMatch(peer, type, fromSeq));
     }
 }

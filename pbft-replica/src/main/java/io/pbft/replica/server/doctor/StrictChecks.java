@@ -20,13 +20,13 @@ public final class StrictChecks {
 
     public static List<Finding> rejoinedReplicas(List<ProbeResult> probes) {
         return probes.stream()
-                .filter(seen -> seen.news() != null && seen.news().rejoined())
-                .map(seen -> new Finding(
+                .filter(probe -> probe.report() != null && probe.report().rejoined())
+                .map(probe -> new Finding(
                         false,
-                        Finding.Kind.REJOINED_WITH_OLD_KEY.summary(seen.id()),
+                        Finding.Kind.REJOINED_WITH_OLD_KEY.summary(probe.id()),
                         "A faulty peer may have retained a VIEW-CHANGE that it signed before it lost its journal.",
-                        "Run 'pbft key generate replica-" + seen.id() + "' on its machine, and then: pbft key rotate"
-                                + " --dir D replica-" + seen.id() + " --public-key KEY. In a container, keep the key,"
+                        "Run 'pbft key generate replica-" + probe.id() + "' on its machine, and then: pbft key rotate"
+                                + " --dir D replica-" + probe.id() + " --public-key KEY. In a container, keep the key,"
                                 + " because the next rejoin reads it from the secret. Start a new era instead, for"
                                 + " example by raising requestTimeoutMillis by 1 with 'pbft params set'."))
                 .toList();
@@ -34,10 +34,10 @@ public final class StrictChecks {
 
     public static List<Finding> dataInMemory(List<ProbeResult> probes) {
         return probes.stream()
-                .filter(seen -> seen.news() != null && seen.news().dataInMemory())
-                .map(seen -> new Finding(
+                .filter(probe -> probe.report() != null && probe.report().dataInMemory())
+                .map(probe -> new Finding(
                         false,
-                        Finding.Kind.DATA_IN_MEMORY.summary(seen.id()),
+                        Finding.Kind.DATA_IN_MEMORY.summary(probe.id()),
                         "It reports that its journal or state is on tmpfs or ramfs.",
                         "Stop the replica, and move its whole data directory to a disk. If stopping its container"
                                 + " erases the directory, the replica must rejoin, so move one replica at a time."
@@ -49,13 +49,13 @@ public final class StrictChecks {
     public static Optional<Finding> platforms(Quorum quorum, List<ProbeResult> probes) {
         List<ServiceReport> reports = new ArrayList<>();
         Map<String, List<Integer>> replicas = new TreeMap<>();
-        for (ProbeResult seen : probes) {
-            ServiceReport report = seen.news() == null
+        for (ProbeResult probe : probes) {
+            ServiceReport report = probe.report() == null
                     ? ServiceReport.NONE
-                    : seen.news().status().services();
+                    : probe.report().status().services();
             reports.add(report);
             replicas.computeIfAbsent(report.platform(), platform -> new ArrayList<>())
-                    .add(seen.id());
+                    .add(probe.id());
         }
         replicas.remove("");
         boolean runsJar = ServiceReport.confirmed(reports, quorum.weak()).stream()
@@ -74,7 +74,7 @@ public final class StrictChecks {
 
     public static Optional<Finding> sizeLimit(Quorum quorum, List<ProbeResult> probes) {
         long witnesses = probes.stream()
-                .flatMap(seen -> Stream.ofNullable(seen.news()))
+                .flatMap(probe -> Stream.ofNullable(probe.report()))
                 .filter(report -> report.settings().limitBytes() == 0)
                 .count();
         return witnesses < quorum.weak()
@@ -89,7 +89,7 @@ public final class StrictChecks {
     public static Optional<Finding> guestService(Quorum quorum, List<ProbeResult> probes) {
         // Version 1 behaves as if the service did not exist.
         long witnesses = probes.stream()
-                .flatMap(seen -> Stream.ofNullable(seen.news()))
+                .flatMap(probe -> Stream.ofNullable(probe.report()))
                 .filter(report -> report.settings().guestsEnabled()
                         && report.status().services().active().stream()
                                 .anyMatch(service -> service.name().equals("guest") && service.version() > 1))

@@ -54,12 +54,12 @@ public record Verdict(int replica, Kind kind, List<Integer> witnesses, String ho
     static Optional<Verdict> fromEvidence(int replica, List<ProbeResult> running, Verifier verifier) {
         List<Integer> holders = new ArrayList<>();
         Optional<Equivocation> first = Optional.empty();
-        for (ProbeResult seen : running) {
+        for (ProbeResult probe : running) {
             Optional<Equivocation> proof = Optional.ofNullable(
-                            Objects.requireNonNull(seen.news()).evidence().get(replica))
+                            Objects.requireNonNull(probe.report()).evidence().get(replica))
                     .flatMap(Verdict::decode)
                     .filter(each -> each.accused().equals(NodeId.replica(replica)) && each.verify(verifier));
-            proof.ifPresent(valid -> holders.add(seen.id()));
+            proof.ifPresent(valid -> holders.add(probe.id()));
             first = first.or(() -> proof);
         }
         return first.map(proof -> new Verdict(

@@ -170,16 +170,16 @@ final class EraNetwork {
     }
 
     /** Moves the unprocessed frames to the handoff. Must be called after the era's resources have closed. */
-    void drainTo(EraHandoff crossing) {
+    void drainTo(EraHandoff handoff) {
         // Preserve each sender's order by draining the oldest queues first.
-        nextEraFrames.drain(crossing::addUnprocessedFrame);
+        nextEraFrames.drain(handoff::addUnprocessedFrame);
         for (Inbox.ReceivedFrame arrival = context.inbox.pollMessage();
                 arrival != null;
                 arrival = context.inbox.pollMessage()) {
             admission.release(arrival.from(), arrival.sizeBytes());
-            crossing.addUnprocessedFrame(arrival.from(), arrival.frame());
+            handoff.addUnprocessedFrame(arrival.from(), arrival.frame());
         }
-        verifiers.drain(crossing::addUnprocessedFrame);
+        verifiers.drain(handoff::addUnprocessedFrame);
         admission.endEra();
     }
 

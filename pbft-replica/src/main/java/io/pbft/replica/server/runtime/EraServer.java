@@ -284,28 +284,27 @@ public final class EraServer implements AutoCloseable {
      * @param base the checkpoint at which the next era starts
      */
     public EraHandoff handOffToNextEra(CheckpointCertificate base) {
-        EraHandoff crossing = network.beginHandoff();
+        EraHandoff handoff = network.beginHandoff();
         try {
-            fillHandoff(crossing, base);
-            return crossing;
+            fillHandoff(handoff, base);
+            return handoff;
         } catch (RuntimeException | Error e) {
             close();
-            crossing.close();
+            handoff.close();
             throw e;
         }
     }
 
-    private void fillHandoff(EraHandoff crossing, CheckpointCertificate base) {
+    private void fillHandoff(EraHandoff handoff, CheckpointCertificate base) {
         boolean ended = core.stopCoreThread();
         if (ended) {
-            eraStorage.handOff(crossing, base, driver().report().lastExecuted());
+            eraStorage.handOff(handoff, base, driver().report().lastExecuted());
         }
         close();
         for (Signed<Request> request : ended ? driver().pendingRequests() : List.<Signed<Request>>of()) {
-            crossing.addUnprocessedFrame(
-                    NodeId.client(request.statement().client()), Bytes.wrap(Codec.encode(request)));
+            handoff.addUnprocessedFrame(NodeId.client(request.statement().client()), Bytes.wrap(Codec.encode(request)));
         }
-        network.drainTo(crossing);
+        network.drainTo(handoff);
     }
 
     /** If this replica is the primary, hands over to the next one before the process exits. */

@@ -69,7 +69,7 @@ final class PeerProblemLog {
                     now,
                     "has not been connected to replica " + other.id() + " at " + other.address() + " for a minute",
                     "is connected to replica " + other.id() + " again");
-            if (other.news() == null) {
+            if (other.report() == null) {
                 // A missing response is no evidence that the peer's clock was corrected.
                 continue;
             }

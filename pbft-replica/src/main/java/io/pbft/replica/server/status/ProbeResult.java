@@ -1,5 +1,6 @@
 package io.pbft.replica.server.status;
 
+import com.fasterxml.jackson.annotation.JsonProperty;
 import io.pbft.protocol.MessageType;
 import io.pbft.replica.core.Concern;
 import io.pbft.replica.votes.VoteReport;
@@ -10,7 +11,8 @@ import org.jspecify.annotations.Nullable;
  * The result of requesting one replica's status.
  *
  * @param address the address that was probed
- * @param news the response, or null if there was none, in which case {@code problem} gives the reason
+ * @param report the response, or null if there was none, in which case {@code problem} gives the reason. Its name in
+ *     JSON is released, so it must not change
  * @param silent whether the replica is connected but did not respond, as builds without {@link StatusCodec} do
  * @param clockAheadMillis how far the replica's clock is ahead of the local one, accurate to half of {@code
  *     roundTripMillis}
@@ -18,7 +20,7 @@ import org.jspecify.annotations.Nullable;
 public record ProbeResult(
         int id,
         String address,
-        @Nullable HealthReport news,
+        @JsonProperty("news") @Nullable HealthReport report,
         String problem,
         boolean silent,
         long clockAheadMillis,
@@ -72,8 +74,8 @@ public record ProbeResult(
 
     /** Returns the result for a replica that responded. */
     public static ProbeResult of(
-            int id, String address, HealthReport news, long clockAheadMillis, long roundTripMillis) {
-        return new ProbeResult(id, address, news, "", false, clockAheadMillis, roundTripMillis);
+            int id, String address, HealthReport report, long clockAheadMillis, long roundTripMillis) {
+        return new ProbeResult(id, address, report, "", false, clockAheadMillis, roundTripMillis);
     }
 
     /** Returns the clock offset reduced by the measurement error, because a paused replica responds late. */
@@ -84,22 +86,22 @@ public record ProbeResult(
 
     /** Returns whether the replica responded and is in an era after {@code era}. */
     public boolean isOfLaterEra(long era) {
-        return news != null && news.status().era() > era;
+        return report != null && report.status().era() > era;
     }
 
     /** Returns whether the replica responded and is stuck in a service. */
     public boolean reportsStuck() {
-        return news != null && news.status().stuck() != null;
+        return report != null && report.status().stuck() != null;
     }
 
     /** Returns whether the replica responded and a write to its journal does not complete. */
     public boolean reportsStalledDisk() {
-        return news != null && DiskWatchdog.reportedStall(news.status()).isPresent();
+        return report != null && DiskWatchdog.reportedStall(report.status()).isPresent();
     }
 
     /** Returns the reported concerns of one kind. */
     public List<Concern> concerns(Concern.Kind kind) {
-        List<Concern> all = news == null ? List.of() : news.status().concerns();
+        List<Concern> all = report == null ? List.of() : report.status().concerns();
         return all.stream().filter(concern -> concern.kind() == kind).toList();
     }
 
@@ -110,7 +112,7 @@ public record ProbeResult(
 
     /** Returns whether the replica has recently received an OUTCOME that differs from its own. */
     public boolean reportsDifferentOutcome() {
-        VoteReport votes = news == null ? null : news.votes();
+        VoteReport votes = report == null ? null : report.votes();
         return votes != null
                 && votes.observations().stream()
                         .anyMatch(each ->
@@ -119,6 +121,6 @@ public record ProbeResult(
 
     /** Returns whether the replica responded and has not halted. */
     public boolean reportsRunning() {
-        return news != null && news.status().halted() == null;
+        return report != null && report.status().halted() == null;
     }
 }

@@ -166,7 +166,7 @@ class FindingTest {
     }
 
     private void withClock(int id, long aheadMillis) {
-        HealthReport news = seen.get(id).news();
+        HealthReport news = seen.get(id).report();
         assertThat(news).isNotNull();
         seen.set(id, ProbeResult.of(id, "host" + id, news, aheadMillis, 2));
     }
@@ -223,7 +223,7 @@ class FindingTest {
     }
 
     private void hasFreeBytes(int id, long bytes) {
-        HealthReport news = seen.get(id).news();
+        HealthReport news = seen.get(id).report();
         assertThat(news).isNotNull();
         seen.set(
                 id,
@@ -268,7 +268,7 @@ class FindingTest {
     }
 
     private void sawPrimariesReplaced(int id, int times) {
-        HealthReport news = seen.get(id).news();
+        HealthReport news = seen.get(id).report();
         assertThat(news).isNotNull();
         ReplacedPrimaries replaced = new ReplacedPrimaries(cluster.era().members());
         for (int view = 0; view <= times; view++) {
@@ -531,7 +531,7 @@ class FindingTest {
 
     private void relaysHalt(int id, String... services) throws IOException {
         ObjectMapper json = new ObjectMapper();
-        ObjectNode report = json.valueToTree(seen.get(id).news());
+        ObjectNode report = json.valueToTree(seen.get(id).report());
         ArrayNode jars = report.putObject("haltedLearners").putArray("4");
         for (String name : services) {
             jars.addPOJO(new ServiceReport.Entry(name, 1, ServiceReport.PINNED, "a".repeat(64)));

@@ -75,7 +75,7 @@ class MarginTest {
     }
 
     private void holds(int id, int accused, String evidence) {
-        seen.set(id, Reports.with(seen.get(id), seen.get(id).news().votes(), Map.of(accused, evidence)));
+        seen.set(id, Reports.with(seen.get(id), seen.get(id).report().votes(), Map.of(accused, evidence)));
     }
 
     private static String evidence(int accused, Signer key) {
@@ -214,7 +214,7 @@ class MarginTest {
                     new Observation(1, type, Result.INTERMITTENT, LAST_SEQ))) {
                 observes(0, 0, each -> each.peer() == 1 && each.type() == type, null);
                 List<Observation> all =
-                        new ArrayList<>(seen.get(0).news().votes().observations());
+                        new ArrayList<>(seen.get(0).report().votes().observations());
                 all.add(weak);
                 seen.set(0, Reports.with(seen.get(0), new VoteReport(0, all), Map.of()));
 

@@ -12,7 +12,7 @@ final class Reports {
 
     static ProbeResult with(ProbeResult seen, VoteReport votes, Map<Integer, String> evidence) {
         HealthReport report = new HealthReport(
-                seen.news().status(),
+                seen.report().status(),
                 true,
                 "",
                 "1",

@@ -70,12 +70,12 @@ final class FileSystem {
 
     /** Returns the content of a file that programs expect, for images that lack it. */
     private String defaultContent(String path) {
-        boolean nobody = version.isAtLeast(KernelVersion.V3);
+        boolean hasNobodyUser = version.isAtLeast(KernelVersion.V3);
         return switch (path) {
             case "/etc/passwd" ->
                 "root:x:0:0::/:/bin/false\nguest:x:1000:1000::/:/bin/false\n"
-                        + (nobody ? "nobody:x:65534:65534::/:/bin/false\n" : "");
-            case "/etc/group" -> "root:x:0:\nguest:x:1000:\n" + (nobody ? "nogroup:x:65534:\n" : "");
+                        + (hasNobodyUser ? "nobody:x:65534:65534::/:/bin/false\n" : "");
+            case "/etc/group" -> "root:x:0:\nguest:x:1000:\n" + (hasNobodyUser ? "nogroup:x:65534:\n" : "");
             default -> "127.0.0.1 localhost guest\n::1 localhost\n";
         };
     }

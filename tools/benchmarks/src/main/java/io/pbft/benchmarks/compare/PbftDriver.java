@@ -43,11 +43,11 @@ public final class PbftDriver implements Driver {
     }
 
     @Override
-    public void prepare(int workers, int among) {
-        while (clients.size() < among) {
-            connect(Math.min(CONCURRENT_CONNECTS_MAX, among - clients.size()));
+    public void prepare(int workers, int activeClients) {
+        while (clients.size() < activeClients) {
+            connect(Math.min(CONCURRENT_CONNECTS_MAX, activeClients - clients.size()));
         }
-        activeClientCount = among;
+        activeClientCount = activeClients;
         put(0, Bytes.EMPTY).join();
     }
 

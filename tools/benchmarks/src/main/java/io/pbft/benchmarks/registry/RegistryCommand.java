@@ -104,12 +104,12 @@ public final class RegistryCommand implements Callable<Integer> {
                     Locale.ROOT, "%s against %s, ratio %.2f", describe(tested), describe(baseline), ratio());
         }
 
-        private static String describe(IntervalResult turn) {
-            Histogram micros = turn.combinedLatencyMicros();
+        private static String describe(IntervalResult interval) {
+            Histogram micros = interval.combinedLatencyMicros();
             return String.format(
                     Locale.ROOT,
                     "%,.0f/s (p50 %.1f ms, p99 %.1f ms)",
-                    turn.operationsPerSecond(),
+                    interval.operationsPerSecond(),
                     micros.getValueAtPercentile(50) / 1e3,
                     micros.getValueAtPercentile(99) / 1e3);
         }
@@ -187,11 +187,11 @@ public final class RegistryCommand implements Callable<Integer> {
             for (int inFlight : loads) {
                 List<IntervalResult> measured = new ArrayList<>();
                 for (int i = -warmUpRounds; i < rounds; i++) {
-                    IntervalResult turn = takeTurn(transfer, inFlight);
-                    System.out.println(
-                            (i < 0 ? "warm-up: " : "measured: ") + inFlight + " in flight: " + Round.describe(turn));
+                    IntervalResult interval = takeTurn(transfer, inFlight);
+                    System.out.println((i < 0 ? "warm-up: " : "measured: ") + inFlight + " in flight: "
+                            + Round.describe(interval));
                     if (i >= 0) {
-                        measured.add(turn);
+                        measured.add(interval);
                     }
                 }
                 measured.sort(Comparator.comparingDouble(IntervalResult::operationsPerSecond));

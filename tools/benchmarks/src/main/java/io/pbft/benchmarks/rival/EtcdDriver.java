@@ -44,8 +44,8 @@ public final class EtcdDriver implements Driver {
     }
 
     @Override
-    public void prepare(int workers, int among) {
-        activeClientCount = among;
+    public void prepare(int workers, int activeClients) {
+        activeClientCount = activeClients;
         put(0, Bytes.EMPTY).join();
     }
 

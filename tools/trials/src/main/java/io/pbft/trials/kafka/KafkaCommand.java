@@ -170,8 +170,8 @@ public final class KafkaCommand implements Callable<Integer> {
                 Files.readString(output, StandardCharsets.UTF_8).lines().toList());
         for (String line : lines) {
             if (line.startsWith("{") && line.endsWith("}") && line.contains(name)) {
-                JsonNode said = JSON.readTree(line);
-                values.add(said.path("value").asText());
+                JsonNode message = JSON.readTree(line);
+                values.add(message.path("value").asText());
             }
         }
         return values;

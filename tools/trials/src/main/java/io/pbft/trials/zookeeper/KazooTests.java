@@ -105,11 +105,11 @@ final class KazooTests {
     }
 
     /** Parses pytest's output. */
-    static Outcome parseOutput(String said) {
+    static Outcome parseOutput(String output) {
         int passed = 0;
         int failed = 0;
         int skipped = 0;
-        List<String> lines = said.lines().toList();
+        List<String> lines = output.lines().toList();
         Matcher counts = COUNT_PATTERN.matcher(lines.stream()
                 .filter(line -> SUMMARY_PATTERN.matcher(line).matches())
                 .collect(Collectors.joining()));

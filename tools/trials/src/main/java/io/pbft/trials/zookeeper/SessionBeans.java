@@ -57,8 +57,8 @@ final class SessionBeans implements AutoCloseable {
             socket.connect(frontEnd, RESPONSE_MILLIS_MAX);
             socket.setSoTimeout(RESPONSE_MILLIS_MAX);
             socket.getOutputStream().write("cons".getBytes(StandardCharsets.US_ASCII));
-            String said = new String(socket.getInputStream().readAllBytes(), StandardCharsets.US_ASCII);
-            Matcher session = SESSION_ID_PATTERN.matcher(said);
+            String response = new String(socket.getInputStream().readAllBytes(), StandardCharsets.US_ASCII);
+            Matcher session = SESSION_ID_PATTERN.matcher(response);
             while (session.find()) {
                 sessions.add(session.group(1));
             }

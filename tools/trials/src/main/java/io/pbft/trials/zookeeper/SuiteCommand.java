@@ -65,22 +65,22 @@ public final class SuiteCommand implements Callable<Integer> {
         for (String name : selectClasses(plan)) {
             List<SuitePlan.Exclusion> tests = plan.testExclusions(simpleName(name));
             excluded.addAll(tests);
-            String said = run(name, tests, log);
+            String output = run(name, tests, log);
             List<String> failures = new ArrayList<>();
-            Matcher failure = FAILURE_PATTERN.matcher(said);
+            Matcher failure = FAILURE_PATTERN.matcher(output);
             while (failure.find()) {
                 failures.add(failure.group("test") + ": " + failure.group("why"));
             }
-            count(name, count(said, "successful"), count(said, "failed"), failures);
+            count(name, count(output, "successful"), count(output, "failed"), failures);
         }
         if (!useApacheServer && (selectedClasses.isEmpty() || selectedClasses.contains(KazooTests.NAME))) {
             runKazooTests(plan, log);
         }
         for (SuitePlan.ExclusionReason why : SuitePlan.ExclusionReason.values()) {
-            List<SuitePlan.Exclusion> these =
+            List<SuitePlan.Exclusion> exclusions =
                     excluded.stream().filter(each -> each.reason() == why).toList();
-            System.out.println("excluded because they " + why.text + (these.isEmpty() ? ": none" : ":"));
-            these.forEach(each -> System.out.println("  " + each.name() + ": " + each.requiredFeatures()));
+            System.out.println("excluded because they " + why.text + (exclusions.isEmpty() ? ": none" : ":"));
+            exclusions.forEach(each -> System.out.println("  " + each.name() + ": " + each.requiredFeatures()));
         }
         System.out.println(passed + " passed, " + failed + " failed, excluded " + summarizeExclusions());
         return failed == 0 ? 0 : 1;
@@ -134,8 +134,8 @@ public final class SuiteCommand implements Callable<Integer> {
                     continue;
                 }
                 Class<?> test = Class.forName(name.replace('/', '.').replace(".class", ""), false, loader);
-                boolean meant = base.isAssignableFrom(test) || plan.isExplicitlyIncluded(test.getSimpleName());
-                if (!meant || Modifier.isAbstract(test.getModifiers())) {
+                boolean selected = base.isAssignableFrom(test) || plan.isExplicitlyIncluded(test.getSimpleName());
+                if (!selected || Modifier.isAbstract(test.getModifiers())) {
                     continue;
                 }
                 Optional<SuitePlan.Exclusion> out = plan.classExclusion(test.getSimpleName());
@@ -188,8 +188,8 @@ public final class SuiteCommand implements Callable<Integer> {
         return Files.readString(file, StandardCharsets.ISO_8859_1);
     }
 
-    private static int count(String said, String what) {
-        Matcher summary = SUMMARY_PATTERN.matcher(said);
+    private static int count(String output, String what) {
+        Matcher summary = SUMMARY_PATTERN.matcher(output);
         int count = 0;
         while (summary.find()) {
             count = summary.group("what").equals(what) ? Integer.parseInt(summary.group("count")) : count;
