@@ -13,10 +13,7 @@ import io.pbft.protocol.codec.Codec;
 import io.pbft.protocol.membership.Change.Approval;
 import io.pbft.protocol.membership.Plan;
 import io.pbft.protocol.proof.EraProofChain;
-import io.pbft.replica.kv.KvStateMachine;
 import io.pbft.replica.server.ReplicaFolder;
-import io.pbft.replica.server.ReplicaServer;
-import io.pbft.replica.server.ServerOptions;
 import io.pbft.replica.server.files.ProofFiles;
 import io.pbft.transport.FrameHandler;
 import io.pbft.transport.InboundConnection;
@@ -28,10 +25,8 @@ import java.net.InetSocketAddress;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
-import java.util.Map;
-import java.util.TreeMap;
 import java.util.stream.IntStream;
-import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.AutoClose;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
@@ -42,7 +37,9 @@ class AlteredProofTest {
     @TempDir
     private Path dir;
 
-    private final Map<Integer, ReplicaServer> servers = new TreeMap<>();
+    @AutoClose
+    private final Replicas replicas = new Replicas();
+
     private ClusterConfig first;
 
     @BeforeEach
@@ -52,30 +49,25 @@ class AlteredProofTest {
         ClusterFixture.run("put", "--dir", dir, "k", "v");
     }
 
-    @AfterEach
-    void stopAll() {
-        List.copyOf(servers.keySet()).forEach(this::stop);
-    }
-
     @Test
     @Tag("slow")
     void laggingReplicaCorrectsAnAlteredLinkWhenItFetchesTheState() {
-        stop(2);
+        replicas.stop(2);
         reconfigure(1);
-        stopAll();
+        replicas.stopAll();
         Link genuine = storedProof(3, 1);
         Link altered = withApprovals(genuine, List.of());
         start(2);
         try (Transport faulty = connectAs(3)) {
             Eventually.holds("replica 2 follows the altered LINK", () -> {
                 faulty.send(NodeId.replica(2), Lane.BULK, Bytes.wrap(Codec.encode(altered)));
-                return servers.get(2).status().era() == 1;
+                return replicas.status(2).era() == 1;
             });
         }
         assertThat(storedProof(2, 1)).isEqualTo(altered);
 
         IntStream.of(0, 1, 3).forEach(this::start);
-        awaitVoting(2, 1);
+        replicas.awaitVoting(2, 1);
 
         assertThat(storedProof(2, 1)).isEqualTo(genuine);
         assertThat(provenEra(List.of(storedProof(2, 1)))).isOne();
@@ -86,7 +78,7 @@ class AlteredProofTest {
     void replicaCorrectsAlteredProofsAtStartup() throws IOException {
         reconfigure(1);
         reconfigure(2);
-        stopAll();
+        replicas.stopAll();
         Link genuine = storedProof(2, 1);
         Link next = storedProof(2, 2);
         Approval approval = genuine.plan().approvals().get(0);
@@ -103,7 +95,7 @@ class AlteredProofTest {
             assertThat(provenEra(List.of(storedProof(2, 1), next))).isZero();
 
             start(2);
-            stop(2);
+            replicas.stop(2);
 
             assertThat(new ProofFiles(folder(2)).proofsAfter(0, 2)).containsExactly(genuine, next);
         }
@@ -112,14 +104,7 @@ class AlteredProofTest {
 
     private void reconfigure(long era) {
         ClusterFixture.run("params", "set", "--dir", dir, "pipelineDepth=" + (5 + era));
-        servers.keySet().forEach(id -> awaitVoting(id, era));
-    }
-
-    private void awaitVoting(int id, long era) {
-        Eventually.holds(
-                "replica " + id + " votes in era " + era,
-                () -> servers.get(id).status().era() == era
-                        && servers.get(id).status().state().equals("NORMAL"));
+        replicas.awaitEra(era);
     }
 
     private long provenEra(List<Link> proofs) {
@@ -142,11 +127,7 @@ class AlteredProofTest {
     }
 
     private void start(int id) {
-        servers.put(id, ReplicaServer.start(first, id, folder(id), new KvStateMachine(), ServerOptions.DEFAULT));
-    }
-
-    private void stop(int id) {
-        servers.remove(id).close();
+        replicas.startWith(first, dir, id);
     }
 
     private Transport connectAs(int id) {

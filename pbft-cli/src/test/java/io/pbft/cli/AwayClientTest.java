@@ -12,17 +12,13 @@ import io.pbft.crypto.Bytes;
 import io.pbft.crypto.Ed25519;
 import io.pbft.protocol.ClusterConfig;
 import io.pbft.replica.kv.KvStateMachine;
-import io.pbft.replica.server.ReplicaServer;
-import io.pbft.replica.server.ServerOptions;
 import io.pbft.replica.server.net.FreePorts;
 import io.pbft.support.text.Json;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.util.ArrayList;
-import java.util.List;
 import java.util.concurrent.TimeUnit;
-import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.AutoClose;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
@@ -33,21 +29,16 @@ class AwayClientTest {
     @TempDir
     private Path temp;
 
-    private final List<ReplicaServer> servers = new ArrayList<>();
-
-    @AfterEach
-    void close() {
-        servers.forEach(ReplicaServer::close);
-    }
+    @AutoClose
+    private final Replicas replicas = new Replicas();
 
     private ClusterConfig start(ClusterDirectory folder, int clients) {
         ClusterConfig first =
                 folder.create(new ClusterDirectory.Layout("127.0.0.1", FreePorts.reserveOn("127.0.0.1", 4), clients));
         for (int id = 0; id < 4; id++) {
-            servers.add(ReplicaServer.start(
-                    first, id, folder.replicaDirectory(id), new KvStateMachine(), ServerOptions.DEFAULT));
+            replicas.startWith(first, folder.path(), id);
         }
-        ClusterFixture.awaitEra(servers, 0);
+        replicas.awaitEra(0);
         return first;
     }
 
@@ -68,7 +59,7 @@ class AwayClientTest {
         assertThat(given.era().number()).isZero();
         assertThat(given.administrators().keys())
                 .isNotEqualTo(old.administrators().keys());
-        servers.add(ReplicaServer.fromDirectory(dir, 4, new KvStateMachine()));
+        replicas.start(dir, 4, new KvStateMachine());
         try (PbftClient client =
                 PbftClient.connect(given, 0, folder.clientDirectory(0).resolve(ClientConfig.KEY_FILE))) {
             long deadline = System.nanoTime() + TimeUnit.SECONDS.toNanos(60);
@@ -108,7 +99,7 @@ class AwayClientTest {
             KvClient kv = new KvClient(there);
             for (int id = 1; id < 4; id++) {
                 run("key", "rotate", "--dir", dir, "replica-" + id);
-                ClusterFixture.awaitEra(servers, id);
+                replicas.awaitEra(id);
                 // The outdated clients do not have the key that signs the next change either.
                 run("key", "rotate", "--dir", dir, "admin-0");
                 assertThat(kv.increment(KEY, 1)).isEqualTo(id);

@@ -4,11 +4,9 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.pbft.cli.cluster.ClusterDirectory;
 import io.pbft.protocol.ClusterConfig;
-import io.pbft.replica.server.ReplicaServer;
 import io.pbft.replica.server.net.FreePorts;
 import java.net.InetSocketAddress;
 import java.nio.file.Path;
-import java.util.Collection;
 import java.util.List;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
@@ -41,19 +39,6 @@ public final class ClusterFixture {
         } catch (Exception | AssertionError e) {
             up.close();
             throw e;
-        }
-    }
-
-    /**
-     * Waits until each replica votes in the era and is connected to a quorum. A command returns before the slowest
-     * replica does so, and a change of members or keys may need all of them.
-     */
-    public static void awaitEra(Collection<ReplicaServer> servers, long era) {
-        for (ReplicaServer server : servers) {
-            Eventually.holds("replica " + server.status().id() + " votes in era " + era, () -> {
-                var status = server.status();
-                return status.era() == era && status.state().equals("NORMAL");
-            });
         }
     }
 

@@ -20,20 +20,17 @@ import io.pbft.replica.kv.KvStateMachine;
 import io.pbft.replica.ledger.replay.ReplayBackup;
 import io.pbft.replica.server.NewCluster;
 import io.pbft.replica.server.ReplicaFolder;
-import io.pbft.replica.server.ReplicaServer;
 import io.pbft.replica.service.JarStore;
 import io.pbft.replica.service.Services;
 import io.pbft.support.text.Json;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.util.ArrayList;
-import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.stream.Stream;
-import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.AutoClose;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
@@ -44,18 +41,14 @@ class FeatureActivationTest {
     private static final Bytes UNKNOWN_KEY = Bytes.utf8("later");
     private static final String NEWER_RELEASE = "this state needs a newer release";
 
-    private final List<ReplicaServer> servers = new ArrayList<>();
+    @AutoClose
+    private final Replicas replicas = new Replicas();
 
     @TempDir
     private Path dir;
 
-    @AfterEach
-    void stop() {
-        servers.forEach(ReplicaServer::close);
-    }
-
     private void start(int replica) {
-        servers.add(ReplicaServer.fromDirectory(dir, replica, new KvStateMachine()));
+        replicas.start(dir, replica, new KvStateMachine());
     }
 
     private CommandRun activate(int level) {
@@ -68,7 +61,7 @@ class FeatureActivationTest {
         for (int replica = 0; replica < 4; replica++) {
             start(replica);
         }
-        ClusterFixture.awaitEra(servers, 0);
+        replicas.awaitEra(0);
         Object[] activateJar = {"service", "activate", "--dir", dir, "--dry-run", TestJars.pinned(dir, 1, "one")};
         assertThat(CommandRun.of(activateJar).err()).contains("below feature level 4", "Multi-Release");
         Path withNewApi = TestJars.withNestedClasses(dir, Runaway.class, 1);
@@ -98,11 +91,8 @@ class FeatureActivationTest {
         createClusterOfRelease050();
         Path first = TestJars.pinned(jars, 1, "one");
         Path second = TestJars.pinned(jars, 2, "two");
-        for (int replica = 0; replica < 4; replica++) {
-            servers.add(ReplicaServer.fromDirectory(
-                    dir, replica, Services.of(new KvStateMachine()).withJars(JarStore.of(jars))));
-        }
-        ClusterFixture.awaitEra(servers, 0);
+        replicas.startFour(dir, () -> Services.of(new KvStateMachine()).withJars(JarStore.of(jars)));
+        replicas.awaitEra(0);
         run("service", "activate", "--dir", dir, first);
         assertThat(activate(FeatureLevel.NEWEST).exit()).isZero();
         Eventually.holds(

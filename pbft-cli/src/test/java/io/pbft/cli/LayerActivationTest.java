@@ -17,15 +17,13 @@ import io.pbft.replica.StateMachine;
 import io.pbft.replica.kv.KvStateMachine;
 import io.pbft.replica.server.NewCluster;
 import io.pbft.replica.server.ReplicaFolder;
-import io.pbft.replica.server.ReplicaServer;
 import io.pbft.replica.service.Bundles;
 import io.pbft.replica.service.Services;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.util.ArrayList;
 import java.util.List;
-import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.AutoClose;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
@@ -33,12 +31,8 @@ import org.junit.jupiter.api.io.TempDir;
 /** Follows the upgrade guide in a cluster with the ID of release 0.4.0, whose embedded replicas use bundles. */
 @Timeout(120)
 class LayerActivationTest {
-    private final List<ReplicaServer> servers = new ArrayList<>();
-
-    @AfterEach
-    void stop() {
-        servers.forEach(ReplicaServer::close);
-    }
+    @AutoClose
+    private final Replicas replicas = new Replicas();
 
     @Test
     void bundlesReachADisabledServiceOnlyUntilTheActivation(@TempDir Path dir) throws IOException {
@@ -48,7 +42,7 @@ class LayerActivationTest {
         StateMachine machine = Bundles.over(Services.of(new KvStateMachine()).with("etcd", new KvStateMachine()));
         for (int replica = 0; replica < 4; replica++) {
             ReplicaFolder.of(dir, replica).keepFirstCluster(ClusterConfig.read(file, new Ed25519()));
-            servers.add(ReplicaServer.fromDirectory(dir, replica, machine));
+            replicas.start(dir, replica, machine);
         }
         Bytes bundle = Bundle.of(List.of(Service.prefix("etcd").concat(new KvOperation.Get(Bytes.utf8("k")).encode())));
         run("service", "disable", "--dir", dir, "etcd");

@@ -17,7 +17,6 @@ import io.pbft.client.admin.internal.RegistrySnapshot;
 import io.pbft.protocol.ClusterConfig.ReplicaInfo;
 import io.pbft.protocol.ProtocolParameters;
 import io.pbft.replica.kv.KvStateMachine;
-import io.pbft.replica.server.ReplicaServer;
 import io.pbft.replica.server.net.FreePorts;
 import io.pbft.support.Exit;
 import io.pbft.support.text.Json;
@@ -31,8 +30,8 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
 import org.assertj.core.api.ThrowableAssert.ThrowingCallable;
-import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.AutoClose;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.condition.EnabledOnOs;
@@ -44,7 +43,8 @@ import org.junit.jupiter.api.io.TempDir;
  * replicas run from a separate directory; the operator keeps the copies that {@code pbft init} made.
  */
 class PendingChangesTest {
-    private static final List<ReplicaServer> SERVERS = new ArrayList<>();
+    @AutoClose
+    private static final Replicas REPLICAS = new Replicas();
 
     @TempDir
     private static Path temp;
@@ -63,17 +63,12 @@ class PendingChangesTest {
             run(operator, "pack", "--id", id, "--file", pack);
             Path machine = temp.resolve("machine-" + id);
             ReplicaPack.unpackIfAbsent(pack, new ClusterDirectory(machine));
-            SERVERS.add(ReplicaServer.fromDirectory(machine, id, new KvStateMachine()));
+            REPLICAS.start(machine, id, new KvStateMachine());
         }
-        ClusterFixture.awaitEra(SERVERS, 0);
+        REPLICAS.awaitEra(0);
         run(operator, "put", "ready", "yes");
         // No command below may depend on a client's key.
         Files.delete(folder.clientDirectory(0).resolve("key.pem"));
-    }
-
-    @AfterAll
-    static void stopCluster() {
-        SERVERS.forEach(ReplicaServer::close);
     }
 
     @AfterEach

@@ -7,21 +7,19 @@ import io.pbft.cli.cluster.ClusterDirectory;
 import io.pbft.cli.cluster.LocalAdminClient;
 import io.pbft.cli.run.LocalReplicas;
 import io.pbft.protocol.ClusterConfig;
-import io.pbft.replica.kv.KvStateMachine;
 import io.pbft.replica.server.ReplicaServer;
-import io.pbft.replica.server.ServerOptions;
 import io.pbft.replica.server.doctor.ClusterHealth;
 import io.pbft.replica.server.doctor.Finding;
 import io.pbft.replica.server.net.FreePorts;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.time.Duration;
-import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.LockSupport;
 import java.util.function.BooleanSupplier;
-import org.junit.jupiter.api.AfterEach;
+import java.util.stream.IntStream;
+import org.junit.jupiter.api.AutoClose;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
@@ -33,30 +31,14 @@ class RemovedReplicaTest {
     @TempDir
     private Path dir;
 
-    private final List<ReplicaServer> servers = new ArrayList<>();
-
-    @AfterEach
-    void close() {
-        servers.forEach(ReplicaServer::close);
-    }
-
-    private ReplicaServer start(ClusterConfig cluster, int id) {
-        ReplicaServer server = ReplicaServer.start(
-                cluster,
-                id,
-                new ClusterDirectory(dir).replicaDirectory(id),
-                new KvStateMachine(),
-                ServerOptions.DEFAULT);
-        servers.add(server);
-        return server;
-    }
+    @AutoClose
+    private final Replicas replicas = new Replicas();
 
     private void await(BooleanSupplier condition) {
         long deadline = System.nanoTime() + PATIENCE.toNanos();
         while (!condition.getAsBoolean()) {
             assertThat(System.nanoTime())
-                    .as(() ->
-                            servers.stream().map(ReplicaServer::status).toList().toString())
+                    .as(() -> replicas.statuses().toString())
                     .isLessThan(deadline);
             LockSupport.parkNanos(TimeUnit.MILLISECONDS.toNanos(50));
         }
@@ -68,7 +50,7 @@ class RemovedReplicaTest {
     }
 
     private List<String> events(int id) throws IOException {
-        return LocalAdminClient.get(servers.get(id).adminPort(), "/activity", PATIENCE, JsonNode.class)
+        return LocalAdminClient.get(replicas.get(id).adminPort(), "/activity", PATIENCE, JsonNode.class)
                 .findValuesAsText("text");
     }
 
@@ -88,25 +70,23 @@ class RemovedReplicaTest {
         ClusterConfig first = new ClusterDirectory(dir)
                 .create(new ClusterDirectory.Layout("127.0.0.1", FreePorts.reserveOn("127.0.0.1", 6), 1));
         for (int id = 0; id < 6; id++) {
-            start(first, id);
+            replicas.startWith(first, dir, id);
         }
-        ClusterFixture.awaitEra(servers, 0);
+        replicas.awaitEra(0);
         assertThat(CommandRun.of("put", "--dir", dir, "k", "v").exit()).isZero();
         remove(5);
-        assertReportsRemoval(servers.get(5));
-        await(() -> servers.subList(0, 5).stream()
-                .allMatch(server -> server.status().era() == 1));
+        assertReportsRemoval(replicas.get(5));
+        await(() -> IntStream.range(0, 5).allMatch(id -> replicas.status(id).era() == 1));
         long connections =
                 events(5).stream().filter("Connected to replica 1"::equals).count();
 
-        servers.get(0).close();
+        replicas.stop(0);
         remove(0);
-        await(() -> servers.subList(1, 5).stream()
-                .allMatch(server -> server.status().era() == 2));
+        await(() -> IntStream.range(1, 5).allMatch(id -> replicas.status(id).era() == 2));
         assertThat(LocalReplicas.isRunning(dir, 0)).isFalse();
         assertThat(LocalReplicas.isRunning(dir, 1)).isTrue();
         assertThat(LocalReplicas.newestConfig(dir, first).era().members().ids()).containsExactly(1, 2, 3, 4);
-        assertReportsRemoval(start(first, 0));
+        assertReportsRemoval(replicas.startWith(first, dir, 0));
 
         assertThat(events(5).stream().filter("Connected to replica 1"::equals).count())
                 .as("a removed replica stops redialling")

@@ -19,9 +19,9 @@ import io.pbft.protocol.kv.KvOperation;
 import io.pbft.protocol.service.Format;
 import io.pbft.protocol.service.Service;
 import io.pbft.protocol.service.Timer;
+import io.pbft.replica.StateMachine;
 import io.pbft.replica.kv.KvStateMachine;
 import io.pbft.replica.server.NewCluster;
-import io.pbft.replica.server.ReplicaServer;
 import io.pbft.replica.server.net.FreePorts;
 import io.pbft.replica.service.Services;
 import io.pbft.replica.service.Timers;
@@ -35,7 +35,7 @@ import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 import java.util.stream.IntStream;
-import org.junit.jupiter.api.AfterAll;
+import org.junit.jupiter.api.AutoClose;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
@@ -45,7 +45,8 @@ import org.junit.jupiter.api.io.TempDir;
 /** Checks what clients and watches experience when an administrator changes the cluster around them. */
 @Timeout(60)
 class RunningClientTest {
-    private static final List<ReplicaServer> SERVERS = new ArrayList<>();
+    @AutoClose
+    private static final Replicas REPLICAS = new Replicas();
 
     @TempDir
     private static Path temp;
@@ -63,19 +64,11 @@ class RunningClientTest {
                         .eventBytesMax(2_000)
                         .build())
                 .in(dir);
-        start(dir);
+        REPLICAS.startFour(dir, RunningClientTest::services);
     }
 
-    private static void start(Path cluster) {
-        for (int id = 0; id < 4; id++) {
-            SERVERS.add(ReplicaServer.fromDirectory(
-                    cluster, id, Timers.over(Services.of(new KvStateMachine()).with("bank", new KvStateMachine()))));
-        }
-    }
-
-    @AfterAll
-    static void stop() {
-        SERVERS.forEach(ReplicaServer::close);
+    private static StateMachine services() {
+        return Timers.over(Services.of(new KvStateMachine()).with("bank", new KvStateMachine()));
     }
 
     private static String run(Object... words) {
@@ -171,8 +164,7 @@ class RunningClientTest {
         long lost;
         try (PbftClient client = connect(0)) {
             new KvClient(client).put(key, key);
-            ReplicaServer source = SERVERS.get(0);
-            Eventually.holds("replica 0 has a state", () -> source.status().lastExecuted() > 0);
+            REPLICAS.awaitExecuted(0, 1);
             run("backup", "--dir", dir, backup);
             lost = new KvClient(client)
                     .incrementAsync(Bytes.utf8("lost"), 1)
@@ -182,17 +174,20 @@ class RunningClientTest {
         List<Object> restore = new ArrayList<>(List.of("restore", "--dir", restored, backup));
         FreePorts.reserveOn("127.0.0.1", 4).forEach(port -> restore.addAll(List.of("--replica", "127.0.0.1:" + port)));
         run(restore.toArray());
-        start(restored);
-        try (PbftClient client =
-                PbftClient.connect(ClientConfig.fromDirectory(restored, 0).withDeadline(Duration.ofSeconds(60)))) {
-            // Enough batches to pass the lost position if numbering continued from the backup.
-            for (int i = 0; i < 70; i++) {
-                new KvClient(client).put(key, key);
+        try (Replicas successors = new Replicas()) {
+            successors.startFour(restored, RunningClientTest::services);
+            try (PbftClient client =
+                    PbftClient.connect(ClientConfig.fromDirectory(restored, 0).withDeadline(Duration.ofSeconds(60)))) {
+                // Enough batches to pass the lost position if numbering continued from the backup.
+                for (int i = 0; i < 70; i++) {
+                    new KvClient(client).put(key, key);
+                }
             }
+            CommandRun resumed =
+                    CommandRun.of("watch", "--dir", restored, "--after", lost, "--limit", 1, "--timeout", 60);
+            assertThat(resumed.exit()).as(resumed.out()).isEqualTo(Exit.NEGATIVE_RESULT);
+            assertThat(resumed.err()).contains("restored from a backup");
         }
-        CommandRun resumed = CommandRun.of("watch", "--dir", restored, "--after", lost, "--limit", 1, "--timeout", 60);
-        assertThat(resumed.exit()).as(resumed.out()).isEqualTo(Exit.NEGATIVE_RESULT);
-        assertThat(resumed.err()).contains("restored from a backup");
     }
 
     @Test

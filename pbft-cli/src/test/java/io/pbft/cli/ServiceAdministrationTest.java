@@ -19,13 +19,11 @@ import io.pbft.protocol.service.Service;
 import io.pbft.replica.Releases;
 import io.pbft.replica.kv.KvStateMachine;
 import io.pbft.replica.server.NewCluster;
-import io.pbft.replica.server.ReplicaServer;
 import io.pbft.replica.service.Services;
 import java.nio.file.Path;
-import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
-import org.junit.jupiter.api.AfterAll;
+import org.junit.jupiter.api.AutoClose;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
@@ -36,7 +34,9 @@ import org.junit.jupiter.api.io.TempDir;
 class ServiceAdministrationTest {
     private static final Service<Bytes, Bytes> BANK =
             Service.of(Format.bytes(), Format.bytes()).named("bank");
-    private static final List<ReplicaServer> SERVERS = new ArrayList<>();
+
+    @AutoClose
+    private static final Replicas REPLICAS = new Replicas();
 
     @TempDir
     private static Path dir;
@@ -47,14 +47,7 @@ class ServiceAdministrationTest {
         Services services = Services.of(new KvStateMachine())
                 .with("bank", Releases.of("bank", 1, new KvStateMachine()))
                 .with("shop", Releases.of("shop", 1, new KvStateMachine()).with(2, new KvStateMachine(), state -> {}));
-        for (int id = 0; id < 4; id++) {
-            SERVERS.add(ReplicaServer.fromDirectory(dir, id, services));
-        }
-    }
-
-    @AfterAll
-    static void stop() {
-        SERVERS.forEach(ReplicaServer::close);
+        REPLICAS.startFour(dir, () -> services);
     }
 
     @Test

@@ -25,7 +25,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 import java.util.zip.ZipEntry;
 import java.util.zip.ZipInputStream;
-import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.AutoClose;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
@@ -39,7 +39,9 @@ class UpgradeTest {
     @TempDir
     private Path temp;
 
-    private final List<ReplicaServer> servers = new ArrayList<>();
+    @AutoClose
+    private final Replicas replicas = new Replicas();
+
     private Path dir;
     private List<Integer> ports = List.of();
 
@@ -47,11 +49,6 @@ class UpgradeTest {
     void unpack() throws IOException {
         ports = FreePorts.reserveOn("127.0.0.1", 4);
         dir = unpack("all");
-    }
-
-    @AfterEach
-    void close() {
-        servers.forEach(ReplicaServer::close);
     }
 
     private Path unpack(String name) throws IOException {
@@ -76,12 +73,8 @@ class UpgradeTest {
     }
 
     private ReplicaServer start(Path where, int id, ServerOptions options) {
-        ClusterDirectory folder = new ClusterDirectory(where);
-        ClusterConfig cluster = folder.readNewestConfig();
-        ReplicaServer server =
-                ReplicaServer.start(cluster, id, folder.replicaDirectory(id), new KvStateMachine(), options);
-        servers.add(server);
-        return server;
+        ClusterConfig cluster = new ClusterDirectory(where).readNewestConfig();
+        return replicas.startWith(cluster, where, id, new KvStateMachine(), options);
     }
 
     private static void copy(Path file, Path folder) throws IOException {
@@ -132,9 +125,9 @@ class UpgradeTest {
         assertThat(CommandRun.of("upgrade", "activate", "--dir", dir).err()).contains("version 2 is already active");
 
         // The preparation is durable, so it survives a restart.
-        servers.get(2).close();
+        replicas.stop(2);
         ReplicaServer again = start(dir, 2, ServerOptions.DEFAULT);
-        servers.get(0).close();
+        replicas.stop(0);
         assertThat(run("incr", "--dir", dir, "--client", 1, "visits")).isEqualTo("45");
         assertThat(again.status().halted()).isNull();
     }
@@ -216,18 +209,18 @@ class UpgradeTest {
             start(dir, id, ServerOptions.DEFAULT);
         }
         CompletableFuture<Throwable> halt = new CompletableFuture<>();
-        ReplicaServer forgotten = start(other, 3, ServerOptions.DEFAULT.withOnHalt(halt::complete));
+        start(other, 3, ServerOptions.DEFAULT.withOnHalt(halt::complete));
         assertThat(halt.get(30, TimeUnit.SECONDS))
                 .hasMessageContaining("there the cluster has administrators, here it has none")
                 .hasMessageContaining("pbft upgrade activate was not run on all machines");
-        forgotten.close();
+        replicas.stop(3);
         assertThat(run("client", "add", "--dir", dir)).isEqualTo("3");
 
         copy(dir.resolve("cluster.json"), other);
         copy(dir.resolve("replica-0/terms"), other.resolve("replica-3"));
         copy(dir.resolve("replica-0/cluster.first.json"), other.resolve("replica-3"));
         ReplicaServer late = start(other, 3, ServerOptions.DEFAULT);
-        servers.get(0).close();
+        replicas.stop(0);
         run("put", "--dir", dir, "--client", 3, "with", "the fourth");
         assertThat(late.status().halted()).isNull();
     }

@@ -4,12 +4,11 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.pbft.cli.CommandRun;
-import io.pbft.cli.Eventually;
+import io.pbft.cli.Replicas;
 import io.pbft.cli.cluster.ClusterDirectory;
 import io.pbft.client.admin.internal.Reconfiguration;
 import io.pbft.crypto.PublicKey;
 import io.pbft.replica.kv.KvStateMachine;
-import io.pbft.replica.server.ReplicaServer;
 import io.pbft.replica.server.net.FreePorts;
 import io.pbft.support.CliException;
 import io.pbft.support.Exit;
@@ -20,7 +19,7 @@ import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
-import org.junit.jupiter.api.AfterAll;
+import org.junit.jupiter.api.AutoClose;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Tag;
@@ -31,7 +30,8 @@ import org.junit.jupiter.api.io.TempDir;
 /** Tests {@code pbft key rotate admin-0 --public-key}, signed by the retiring key, while a membership change is pending. */
 @Timeout(120)
 class AdministratorHandoverTest {
-    private static final List<ReplicaServer> SERVERS = new ArrayList<>();
+    @AutoClose
+    private static final Replicas REPLICAS = new Replicas();
 
     @TempDir
     private static Path temp;
@@ -45,20 +45,9 @@ class AdministratorHandoverTest {
         sparePort = ports.get(4);
         folder = new ClusterDirectory(temp.resolve("cluster"));
         folder.create(new ClusterDirectory.Layout("127.0.0.1", ports.subList(0, 4), 1));
-        for (int id = 0; id < 4; id++) {
-            SERVERS.add(ReplicaServer.fromDirectory(folder.path(), id, new KvStateMachine()));
-        }
+        REPLICAS.startFour(folder.path(), KvStateMachine::new);
         // Adding a fifth replica requires all four members to be available.
-        for (ReplicaServer replica : SERVERS) {
-            Eventually.holds(
-                    "the replica is connected to all of its peers",
-                    () -> replica.status().connectedReplicas().size() == 3);
-        }
-    }
-
-    @AfterAll
-    static void stopCluster() {
-        SERVERS.forEach(ReplicaServer::close);
+        REPLICAS.awaitConnected();
     }
 
     @BeforeEach

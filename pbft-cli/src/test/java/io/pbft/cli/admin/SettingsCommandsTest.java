@@ -3,9 +3,9 @@ package io.pbft.cli.admin;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import io.pbft.cli.ClusterFixture;
 import io.pbft.cli.CommandRun;
 import io.pbft.cli.Eventually;
+import io.pbft.cli.Replicas;
 import io.pbft.cli.cluster.ClusterDirectory;
 import io.pbft.cli.run.BuiltInServices;
 import io.pbft.client.ClientConfig;
@@ -16,8 +16,6 @@ import io.pbft.etcd.api.Kv;
 import io.pbft.protocol.BuiltInService;
 import io.pbft.protocol.ClientQuota;
 import io.pbft.protocol.ClusterSettings;
-import io.pbft.replica.LedgerStatus;
-import io.pbft.replica.server.ReplicaServer;
 import io.pbft.replica.server.ServerOptions;
 import io.pbft.replica.server.net.FreePorts;
 import io.pbft.support.Exit;
@@ -26,11 +24,9 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.Map;
-import java.util.TreeMap;
 import java.util.concurrent.Executors;
 import java.util.concurrent.ScheduledExecutorService;
-import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.AutoClose;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
@@ -41,22 +37,17 @@ import org.junit.jupiter.params.provider.ValueSource;
 /** Runs {@code pbft limit} and {@code pbft service} against four replicas in this process. */
 @Timeout(120)
 class SettingsCommandsTest {
-    private final Map<Integer, ReplicaServer> running = new TreeMap<>();
+    @AutoClose
+    private final Replicas replicas = new Replicas();
 
     @TempDir
     private Path temp;
 
     private Path dir;
 
-    @AfterEach
-    void stop() {
-        running.values().forEach(ReplicaServer::close);
-        running.clear();
-    }
-
     /** Creates a cluster with {@code init} or {@code restore}, and starts it. */
     private void create(String command, Object... options) {
-        stop();
+        replicas.stopAll();
         dir = temp.resolve(command);
         List<Object> words = new ArrayList<>(List.of(options));
         FreePorts.reserveOn("127.0.0.1", 4).forEach(port -> words.add("--replica=127.0.0.1:" + port));
@@ -64,18 +55,11 @@ class SettingsCommandsTest {
         for (int id = 0; id < 4; id++) {
             start(id, ServerOptions.DEFAULT);
         }
-        for (ReplicaServer replica : running.values()) {
-            Eventually.holds(
-                    "the replica is connected to all of its peers",
-                    () -> replica.status().connectedReplicas().size() == 3);
-        }
+        replicas.awaitConnected();
     }
 
     private void start(int id, ServerOptions options) {
-        running.put(
-                id,
-                ReplicaServer.fromDirectory(
-                        dir, id, BuiltInServices.of(new ClusterDirectory(dir).readNewestConfig()), options));
+        replicas.start(dir, id, BuiltInServices.of(new ClusterDirectory(dir).readNewestConfig()), options);
     }
 
     private CommandRun run(String command, Object... arguments) {
@@ -197,19 +181,16 @@ class SettingsCommandsTest {
         succeed("put", "a", "1");
         // An era starts at a checkpoint, so no journal can recreate the earlier entries.
         succeed("params set requestTimeoutMillis=1001");
-        ClusterFixture.awaitEra(running.values(), 1);
+        replicas.awaitEra(1);
         succeed("member replace 3 --strict --dry-run");
-        stop();
+        replicas.stopAll();
         for (int id = 0; id < 3; id++) {
             Files.move(dir.resolve("replica-" + id + "/ledger"), temp.resolve("ledger-" + id));
             start(id, ServerOptions.DEFAULT);
         }
-        for (ReplicaServer replica : running.values()) {
-            Eventually.holds("the replica reports its gaps", () -> {
-                LedgerStatus ledger = replica.status().ledger();
-                return ledger != null && ledger.hasGaps();
-            });
-        }
+        replicas.awaitAll(
+                "the replicas report their gaps",
+                status -> status.ledger() != null && status.ledger().hasGaps());
 
         CommandRun refused = run("member replace 3 --strict");
         assertThat(refused.err()).contains("could lose ledger entries");
@@ -222,12 +203,12 @@ class SettingsCommandsTest {
     @Tag("slow")
     void doctorReportsARejoinedReplicaAcrossRestartsUntilTheNextEra(String remedy) {
         create("init", "--services", "kv");
-        running.remove(3).close();
+        replicas.stop(3);
         start(3, ServerOptions.DEFAULT.withRejoin(true));
         Eventually.holds("the rejoin ends", () -> Files.notExists(dir.resolve("replica-3/journal/rejoining")));
-        running.remove(3).close();
+        replicas.stop(3);
         start(3, ServerOptions.DEFAULT);
-        ClusterFixture.awaitEra(running.values(), 0);
+        replicas.awaitEra(0);
 
         CommandRun released = run("doctor");
         assertThat(released.err()).contains("Warning: Replica 3 has rejoined");
@@ -235,7 +216,7 @@ class SettingsCommandsTest {
         assertThat(run("doctor --strict").out()).containsOnlyOnce("REJOINED_WITH_OLD_KEY");
 
         succeed(remedy);
-        ClusterFixture.awaitEra(running.values(), 1);
+        replicas.awaitEra(1);
         assertThat(run("doctor --strict").out()).doesNotContain("REJOINED_WITH_OLD_KEY");
     }
 
@@ -270,25 +251,24 @@ class SettingsCommandsTest {
         ClusterSettings expected = settings();
         assertThat(expected.stateBytes()).isEqualTo(965);
 
-        running.remove(3).close();
+        replicas.stop(3);
         Path lost = Files.move(dir.resolve("replica-3"), temp.resolve("lost"));
         Files.move(
                 lost.resolve("key.pem"),
                 Files.createDirectory(dir.resolve("replica-3")).resolve("key.pem"));
         start(3, ServerOptions.DEFAULT.withRejoin(true));
-        Eventually.holds(
-                "replica 3 votes", () -> running.get(3).status().state().equals("NORMAL"));
+        Eventually.holds("replica 3 votes", () -> replicas.status(3).state().equals("NORMAL"));
         succeed("backup", temp.resolve("changed"));
         // Replicas 1 and 3 are now part of every quorum, and a checkpoint is stable only if their states match.
-        running.remove(2).close();
-        running.remove(1).close();
+        replicas.stop(2);
+        replicas.stop(1);
         start(1, ServerOptions.DEFAULT);
         assertThat(run("put", "b", "x").err()).contains("965 of 1000");
         succeed("backup", "--id", 3, temp.resolve("certified"));
 
         create("restore", temp.resolve("changed"));
         assertThat(settings()).isEqualTo(expected);
-        stop();
+        replicas.stopAll();
         Files.move(dir, temp.resolve("first restore"));
         create("restore", temp.resolve("unchanged"));
         assertThat(settings().disabled()).containsExactly(BuiltInService.ZOOKEEPER);

@@ -3,6 +3,7 @@ package io.pbft.cli.backup;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.pbft.cli.PbftProcess;
+import io.pbft.cli.Replicas;
 import io.pbft.cli.cluster.LocalAdminClient;
 import io.pbft.cli.run.BuiltInServices;
 import io.pbft.client.ClientConfig;
@@ -12,14 +13,11 @@ import io.pbft.protocol.ClusterConfig;
 import io.pbft.protocol.kv.KvOperation;
 import io.pbft.replica.server.NewCluster;
 import io.pbft.replica.server.ReplicaFolder;
-import io.pbft.replica.server.ReplicaServer;
 import io.pbft.replica.server.admin.AdminEndpoint;
 import io.pbft.replica.server.disk.CertifiedCheckpoint;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.time.Duration;
-import java.util.ArrayList;
-import java.util.List;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
@@ -30,11 +28,9 @@ class BackupCheckpointTest {
     void replicasThatAcknowledgedAWriteIncludeItInTheirNextBackup(@TempDir Path temp) throws Exception {
         Path dir = temp.resolve("cluster");
         ClusterConfig config = NewCluster.local(4).in(dir);
-        List<ReplicaServer> replicas = new ArrayList<>();
-        try (PbftClient client = PbftClient.connect(ClientConfig.fromDirectory(dir, 0))) {
-            for (int id = 0; id < 4; id++) {
-                replicas.add(ReplicaServer.fromDirectory(dir, id, BuiltInServices.of(config)));
-            }
+        try (Replicas replicas = new Replicas();
+                PbftClient client = PbftClient.connect(ClientConfig.fromDirectory(dir, 0))) {
+            replicas.startFour(dir, () -> BuiltInServices.of(config));
             Bytes put = new KvOperation.Put(Bytes.utf8("key"), Bytes.EMPTY).encode();
             for (int i = 0; i < 20; i++) {
                 long seq = client.call(put).seq();
@@ -44,8 +40,6 @@ class BackupCheckpointTest {
                 }
                 assertThat(current).as("replicas at %d", seq).isGreaterThanOrEqualTo(2);
             }
-        } finally {
-            replicas.forEach(ReplicaServer::close);
         }
     }
 

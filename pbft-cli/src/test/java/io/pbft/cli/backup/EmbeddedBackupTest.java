@@ -9,8 +9,8 @@ import io.pbft.checkpoint.State;
 import io.pbft.checkpoint.StateView;
 import io.pbft.cli.ClusterFixture;
 import io.pbft.cli.CommandRun;
-import io.pbft.cli.Eventually;
 import io.pbft.cli.PbftProcess;
+import io.pbft.cli.Replicas;
 import io.pbft.cli.cluster.LocalAdminClient;
 import io.pbft.client.ClientConfig;
 import io.pbft.client.PbftClient;
@@ -19,7 +19,6 @@ import io.pbft.replica.Operation;
 import io.pbft.replica.StateMachine;
 import io.pbft.replica.server.NewCluster;
 import io.pbft.replica.server.ReplicaFolder;
-import io.pbft.replica.server.ReplicaServer;
 import io.pbft.replica.server.admin.AdminEndpoint;
 import io.pbft.support.text.Json;
 import java.io.IOException;
@@ -28,10 +27,9 @@ import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
-import java.util.ArrayList;
 import java.util.List;
 import java.util.function.Consumer;
-import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.AutoClose;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
@@ -42,7 +40,8 @@ import org.junit.jupiter.api.io.TempDir;
 @Tag("slow")
 @Timeout(PbftProcess.TIMEOUT_SECONDS)
 class EmbeddedBackupTest {
-    private final List<ReplicaServer> replicas = new ArrayList<>();
+    @AutoClose
+    private final Replicas replicas = new Replicas();
 
     @TempDir
     private Path temp;
@@ -69,21 +68,15 @@ class EmbeddedBackupTest {
         dir = temp.resolve("cluster");
         backup = temp.resolve("backup");
         NewCluster.local(4).in(dir);
-        List.of(0, 1, 2).forEach(id -> replicas.add(ReplicaServer.fromDirectory(dir, id, new Words())));
+        List.of(0, 1, 2).forEach(id -> replicas.start(dir, id, new Words()));
         write("early");
-    }
-
-    @AfterEach
-    void stop() {
-        replicas.forEach(ReplicaServer::close);
-        replicas.clear();
     }
 
     @Test
     void journalIsListedInsteadOfBeingExecutedWithOtherCode() throws IOException {
         ClusterFixture.run("backup", "--dir", dir, "--id", 0, temp.resolve("first"));
         write("late");
-        stop();
+        replicas.stopAll();
         ClusterFixture.run("backup", "--dir", dir, "--id", 0, backup);
 
         CommandRun export = CommandRun.of("export", "--dir", dir, "--backup", backup);
@@ -159,8 +152,7 @@ class EmbeddedBackupTest {
     private void write(String word) {
         try (PbftClient client = PbftClient.connect(ClientConfig.fromDirectory(dir, 0))) {
             long seq = client.call(Bytes.utf8(word)).seq();
-            Eventually.holds(
-                    "replica 0 executes", () -> replicas.get(0).status().lastExecuted() >= seq);
+            replicas.awaitExecuted(0, seq);
         }
     }
 }

@@ -6,12 +6,12 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.pbft.cli.ClusterFixture;
 import io.pbft.cli.CommandRun;
 import io.pbft.cli.PbftProcess;
+import io.pbft.cli.Replicas;
 import io.pbft.cli.cluster.ClusterDirectory;
 import io.pbft.cli.run.BuiltInServices;
 import io.pbft.protocol.ClusterConfig;
 import io.pbft.replica.server.NewCluster;
 import io.pbft.replica.server.ReplicaFolder;
-import io.pbft.replica.server.ReplicaServer;
 import io.pbft.replica.server.files.RejoinMarker;
 import io.pbft.support.text.Json;
 import java.io.IOException;
@@ -21,7 +21,7 @@ import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.List;
 import java.util.stream.Stream;
-import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.AutoClose;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
@@ -32,7 +32,8 @@ import org.junit.jupiter.api.io.TempDir;
 @Tag("slow")
 @Timeout(PbftProcess.TIMEOUT_SECONDS)
 class RestoreRisksTest {
-    private static final List<ReplicaServer> RUNNING = new ArrayList<>();
+    @AutoClose
+    private final Replicas replicas = new Replicas();
 
     @TempDir
     private static Path old;
@@ -43,27 +44,18 @@ class RestoreRisksTest {
     @BeforeAll
     static void loseACluster() {
         NewCluster.local(4).in(old);
-        try {
-            start(old);
+        try (Replicas lost = new Replicas()) {
+            start(lost, old);
             run("client", "add", "--dir", old, "--name", "shop", "--prefix", "shop/");
             run("client", "add", "--dir", old, "--name", "former");
             run("client", "revoke", "--dir", old, 2);
             run("backup", "--strict", "--dir", old, "--id", 3, old.resolve("live"));
-            RUNNING.remove(3).close();
+            lost.stop(3);
             run("put", "--dir", old, "late", "acknowledged");
-        } finally {
-            RUNNING.forEach(ReplicaServer::close);
-            RUNNING.clear();
         }
         for (int id = 0; id < 4; id++) {
             run("backup", "--dir", old, "--id", id, old.resolve("stopped-" + id));
         }
-    }
-
-    @AfterEach
-    void stop() {
-        RUNNING.forEach(ReplicaServer::close);
-        RUNNING.clear();
     }
 
     @Test
@@ -117,7 +109,7 @@ class RestoreRisksTest {
     void quorumOfBackupsKeepsTheLastWriteAndTheClients() {
         CommandRun restore = restore("stopped-0", "stopped-1", "stopped-3");
         assertThat(restore.exit()).as(restore.err()).isZero();
-        start(restored);
+        start(replicas, restored);
 
         assertThat(run("get", "--dir", restored, "late")).isEqualTo("acknowledged");
         run("put", "--dir", restored, "--client", 1, "shop/a", "1");
@@ -146,7 +138,7 @@ class RestoreRisksTest {
                 Files.writeString(file, Files.readString(file).replace(id, id.substring(0, 62) + "04"));
             }
         }
-        start(dir);
+        start(replicas, dir);
         run("put", "--dir", dir, "a", "1");
         run("backup", "--dir", dir, dir.resolve("4"));
         run("upgrade", "activate", "--dir", dir, "--service", "pbft-features=5");
@@ -182,10 +174,8 @@ class RestoreRisksTest {
         return "--config=" + old.resolve("cluster.json");
     }
 
-    private static void start(Path dir) {
+    private static void start(Replicas replicas, Path dir) {
         ClusterConfig cluster = new ClusterDirectory(dir).readNewestConfig();
-        for (int id = 0; id < 4; id++) {
-            RUNNING.add(ReplicaServer.fromDirectory(dir, id, BuiltInServices.of(cluster)));
-        }
+        replicas.startFour(dir, () -> BuiltInServices.of(cluster));
     }
 }

@@ -4,6 +4,7 @@ import static io.pbft.cli.ClusterFixture.run;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.pbft.cli.Eventually;
+import io.pbft.cli.Replicas;
 import io.pbft.client.ClientConfig;
 import io.pbft.client.PbftClient;
 import io.pbft.protocol.service.Command;
@@ -11,7 +12,6 @@ import io.pbft.protocol.service.Service;
 import io.pbft.protocol.service.TypedOperations;
 import io.pbft.replica.kv.KvStateMachine;
 import io.pbft.replica.server.NewCluster;
-import io.pbft.replica.server.ReplicaServer;
 import io.pbft.replica.service.Services;
 import io.pbft.replica.service.TypedService;
 import io.pbft.replica.table.Table;
@@ -66,8 +66,6 @@ class SqlCopyGuideTest {
         }
     }
 
-    private final List<ReplicaServer> replicas = new ArrayList<>();
-
     /** The sequence number of each write. */
     private final List<Long> writes = new CopyOnWriteArrayList<>();
 
@@ -81,11 +79,9 @@ class SqlCopyGuideTest {
         String guide = Files.readString(Path.of("../docs/how-to/export-a-table.md"));
         String mirror = guide.split("```(python)?", -1)[1];
         NewCluster.local(4).in(dir);
-        try (PbftClient client = PbftClient.connect(ClientConfig.fromDirectory(dir, 0))) {
-            for (int id = 0; id < 4; id++) {
-                replicas.add(ReplicaServer.fromDirectory(
-                        dir, id, Services.of(new KvStateMachine()).with("bank", new Bank().create())));
-            }
+        try (Replicas replicas = new Replicas();
+                PbftClient client = PbftClient.connect(ClientConfig.fromDirectory(dir, 0))) {
+            replicas.startFour(dir, () -> Services.of(new KvStateMachine()).with("bank", new Bank().create()));
             CompletableFuture<Void> load = CompletableFuture.runAsync(() -> {
                 while (writes.size() < writesMax) {
                     writes.add(
@@ -130,8 +126,6 @@ class SqlCopyGuideTest {
                         mirror);
             }
             assertCopyHas(writes.size());
-        } finally {
-            replicas.forEach(ReplicaServer::close);
         }
     }
 

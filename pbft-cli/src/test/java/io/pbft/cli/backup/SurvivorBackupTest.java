@@ -9,6 +9,7 @@ import io.pbft.cli.ClusterFixture;
 import io.pbft.cli.CommandRun;
 import io.pbft.cli.Eventually;
 import io.pbft.cli.PbftProcess;
+import io.pbft.cli.Replicas;
 import io.pbft.cli.run.BuiltInServices;
 import io.pbft.cli.service.TestJars;
 import io.pbft.client.ClientConfig;
@@ -20,7 +21,6 @@ import io.pbft.protocol.service.Service;
 import io.pbft.replica.Operation;
 import io.pbft.replica.StateMachine;
 import io.pbft.replica.server.NewCluster;
-import io.pbft.replica.server.ReplicaServer;
 import io.pbft.replica.server.config.JarServices;
 import io.pbft.replica.server.disk.BackupFile;
 import io.pbft.support.jar.ServiceFiles;
@@ -36,9 +36,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.Map;
 import java.util.Optional;
-import java.util.TreeMap;
 import java.util.concurrent.Semaphore;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
@@ -53,7 +51,7 @@ import org.junit.jupiter.api.io.TempDir;
 class SurvivorBackupTest {
     private static volatile Runnable onCall = () -> {};
 
-    private final Map<Integer, ReplicaServer> replicas = new TreeMap<>();
+    private final Replicas replicas = new Replicas();
     private final Semaphore blocked = new Semaphore(0);
 
     @TempDir
@@ -99,14 +97,13 @@ class SurvivorBackupTest {
     void stop() {
         onCall = () -> {};
         blocked.release(100);
-        replicas.values().forEach(ReplicaServer::close);
-        replicas.clear();
+        replicas.stopAll();
     }
 
     @Test
     void restartedSurvivorWithoutAQuorumIsNotUpToDateButKeepsItsJournal() throws IOException {
         // The quorum now needs the COMMIT of replica 3.
-        replicas.remove(2).close();
+        replicas.stop(2);
         put("acknowledged");
         awaitExecution(3);
         stop();
@@ -125,12 +122,11 @@ class SurvivorBackupTest {
 
     @Test
     void replicaThatMissedAWriteIsUpToDateOnlyWithIt() {
-        replicas.remove(3).close();
+        replicas.stop(3);
         put("acknowledged");
         start(3);
         Eventually.holds(
-                "it has a quorum",
-                () -> replicas.get(3).status().connectedReplicas().size() >= 2);
+                "it has a quorum", () -> replicas.status(3).connectedReplicas().size() >= 2);
 
         assertThat(backUp(3, "last").required("upToDate").asBoolean()).isTrue();
         assertThat(export("last").out()).contains("acknowledged");
@@ -138,7 +134,7 @@ class SurvivorBackupTest {
 
     @Test
     void stuckReplicaYieldsEverythingBeforeTheOperationThatNeverReturns() throws Exception {
-        replicas.remove(2).close();
+        replicas.stop(2);
         put("acknowledged");
         long stuckSeq = awaitExecution(3) + 1;
         onCall = blocked::acquireUninterruptibly;
@@ -176,7 +172,7 @@ class SurvivorBackupTest {
 
     @Test
     void jarThatTheReplicasDidNotRunCannotExecuteTheirJournal() throws IOException {
-        replicas.remove(2).close();
+        replicas.stop(2);
         put("acknowledged");
         awaitExecution(3);
         stop();
@@ -228,7 +224,7 @@ class SurvivorBackupTest {
 
     @Test
     void replayReportsAnUnconfirmedJarButNotItsRejection() {
-        replicas.remove(2).close();
+        replicas.stop(2);
         Runnable reject = () -> {
             throw new Rejection("NO_FUNDS", "the account is empty");
         };
@@ -255,8 +251,8 @@ class SurvivorBackupTest {
     void journalAfterAnEraBoundaryVerifiesWithTheConfigurationBeforeIt() throws IOException {
         Path earlier = Files.copy(dir.resolve("cluster.json"), temp.resolve("earlier.json"));
         ClusterFixture.run("params", "set", "--dir", dir, "sessionWindow=2048");
-        ClusterFixture.awaitEra(replicas.values(), 1);
-        replicas.remove(2).close();
+        replicas.awaitEra(1);
+        replicas.stop(2);
         put("acknowledged");
         awaitExecution(3);
         stop();
@@ -286,10 +282,7 @@ class SurvivorBackupTest {
 
     private void start(int id) {
         StateMachine machine = ServiceFiles.of(List.of(jar, pinnedJars)).forReplay(BuiltInServices.of(cluster));
-        replicas.put(
-                id,
-                ReplicaServer.fromDirectory(
-                        dir, id, new JarServices(machine, ServiceJar.load(jar).builds(), false)));
+        replicas.start(dir, id, new JarServices(machine, ServiceJar.load(jar).builds(), false));
     }
 
     private void put(String key) {
@@ -299,7 +292,7 @@ class SurvivorBackupTest {
     }
 
     private long awaitExecution(int id) {
-        Eventually.holds("the replica executes", () -> replicas.get(id).status().lastExecuted() >= lastPutSeq);
+        replicas.awaitExecuted(id, lastPutSeq);
         return lastPutSeq;
     }
 

@@ -5,13 +5,13 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.pbft.cli.ClusterFixture;
 import io.pbft.cli.CommandRun;
 import io.pbft.cli.Eventually;
+import io.pbft.cli.Replicas;
 import io.pbft.cli.probe.ClusterProbe;
 import io.pbft.crypto.KeyFiles;
 import io.pbft.protocol.ClusterConfig;
 import io.pbft.protocol.MessageType;
 import io.pbft.replica.kv.KvStateMachine;
 import io.pbft.replica.server.ReplicaFolder;
-import io.pbft.replica.server.ReplicaServer;
 import io.pbft.replica.server.ServerOptions;
 import io.pbft.replica.server.files.DirectoryMarkers;
 import io.pbft.replica.votes.VoteReport;
@@ -21,10 +21,8 @@ import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
-import java.util.Map;
-import java.util.TreeMap;
 import java.util.stream.Stream;
-import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.AutoClose;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
@@ -34,7 +32,8 @@ class StartGuardsTest {
     /** The error that ends a replica command after its guards, and before it starts a server. */
     private static final String PASSED = "--scrub-hours: expected 0 to";
 
-    private final Map<Integer, ReplicaServer> servers = new TreeMap<>();
+    @AutoClose
+    private final Replicas replicas = new Replicas();
 
     @TempDir
     private Path temp;
@@ -53,21 +52,16 @@ class StartGuardsTest {
         ReplicaPack.write(pack, all, cluster, 3);
     }
 
-    @AfterEach
-    void stopCluster() {
-        servers.values().forEach(ReplicaServer::close);
-    }
-
     @Test
     void firstStartAfterALostVolumeIsRefused() {
         start(ServerOptions.DEFAULT, 0, 1, 3);
         ClusterFixture.run("put", "--dir", all.path(), "key", "value");
         Eventually.holds("both peers have seen the votes of replica 3", () -> countWitnesses() == 2);
-        servers.remove(3).close();
+        replicas.stop(3);
         Eventually.holds(
                 "replica 3 is disconnected",
-                () -> servers.values().stream()
-                        .noneMatch(peer -> peer.status().connectedReplicas().contains(3)));
+                () -> replicas.statuses().stream()
+                        .noneMatch(peer -> peer.connectedReplicas().contains(3)));
 
         CommandRun refused = provision("volume", "--first-start");
         assertThat(refused.err()).contains("has already run", "--rejoin");
@@ -95,15 +89,13 @@ class StartGuardsTest {
     @Test
     void lateFirstStartIsOnlyARiskAfterTheClusterHasExecutedRequests() {
         start(ServerOptions.DEFAULT, 0, 1, 2);
-        ClusterFixture.awaitEra(servers.values(), 0);
+        replicas.awaitEra(0);
         assertThat(provision("early", "--first-start").err()).isEmpty();
         assertThat(DirectoryMarkers.hasNeverStarted(ReplicaFolder.of(temp.resolve("early"), 3)))
                 .isTrue();
 
         ClusterFixture.run("put", "--dir", all.path(), "key", "value");
-        Eventually.holds(
-                "all replicas have executed the request",
-                () -> servers.values().stream().allMatch(peer -> peer.status().lastExecuted() > 0));
+        replicas.awaitAll("all replicas have executed the request", status -> status.lastExecuted() > 0);
         assertThat(provision("late", "--first-start").err()).contains("already executed requests", "--accept-risks");
         assertThat(temp.resolve("late")).doesNotExist();
         assertThat(replica(temp.resolve("host"), "--pack=" + pack).err()).contains(PASSED);
@@ -125,14 +117,14 @@ class StartGuardsTest {
 
     private void start(ServerOptions options, int... ids) {
         for (int id : ids) {
-            servers.put(id, ReplicaServer.start(cluster, id, all.replicaDirectory(id), new KvStateMachine(), options));
+            replicas.startWith(cluster, all.path(), id, new KvStateMachine(), options);
         }
     }
 
     private void awaitConnection(int peer) {
         Eventually.holds(
                 "replica 3 is connected to replica " + peer,
-                () -> servers.get(peer).status().connectedReplicas().contains(3));
+                () -> replicas.status(peer).connectedReplicas().contains(3));
     }
 
     private long countWitnesses() {

@@ -3,15 +3,13 @@ package io.pbft.cli.diagnose;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
-import io.pbft.cli.ClusterFixture;
 import io.pbft.cli.CommandRun;
+import io.pbft.cli.Replicas;
 import io.pbft.replica.kv.KvStateMachine;
 import io.pbft.replica.server.NewCluster;
-import io.pbft.replica.server.ReplicaServer;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.util.ArrayList;
 import java.util.List;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
@@ -43,20 +41,17 @@ class DataInMemoryTest {
         for (String name : List.of("replica-3/key.pem", "replica-3/never-started")) {
             Files.move(disk.resolve(name), memory.resolve(name));
         }
-        List<ReplicaServer> replicas = new ArrayList<>();
-        try {
+        try (Replicas replicas = new Replicas()) {
             for (int id = 0; id < 4; id++) {
-                replicas.add(ReplicaServer.fromDirectory(id == 3 ? memory : disk, id, new KvStateMachine()));
+                replicas.start(id == 3 ? memory : disk, id, new KvStateMachine());
             }
-            ClusterFixture.awaitEra(replicas, 0);
+            replicas.awaitEra(0);
 
             CommandRun plain = CommandRun.of("doctor", "--dir", disk);
             assertThat(plain.out() + plain.err()).doesNotContain("in memory");
             assertThat(CommandRun.of("doctor", "--dir", disk, "--strict").out())
                     .containsOnlyOnce("[DATA_IN_MEMORY]")
                     .contains("Replica 3 stores its data in memory");
-        } finally {
-            replicas.forEach(ReplicaServer::close);
         }
     }
 }

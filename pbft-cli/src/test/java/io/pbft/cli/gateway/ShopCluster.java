@@ -4,8 +4,8 @@ import static io.pbft.cli.ClusterFixture.run;
 
 import io.pbft.checkpoint.State;
 import io.pbft.checkpoint.StateView;
-import io.pbft.cli.ClusterFixture;
 import io.pbft.cli.Eventually;
+import io.pbft.cli.Replicas;
 import io.pbft.cli.cluster.ClusterDirectory;
 import io.pbft.client.ClientConfig;
 import io.pbft.client.PbftClient;
@@ -16,7 +16,6 @@ import io.pbft.protocol.service.Rejection;
 import io.pbft.replica.Operation;
 import io.pbft.replica.StateMachine;
 import io.pbft.replica.kv.KvStateMachine;
-import io.pbft.replica.server.ReplicaServer;
 import io.pbft.replica.server.net.FreePorts;
 import io.pbft.replica.service.Services;
 import java.io.IOException;
@@ -49,7 +48,7 @@ final class ShopCluster implements AutoCloseable {
     volatile CompletableFuture<Void> gate = CompletableFuture.completedFuture(null);
 
     private final Path root;
-    private final List<ReplicaServer> servers = new ArrayList<>();
+    private final Replicas replicas = new Replicas();
     private int proposals;
 
     private final class Count implements StateMachine {
@@ -132,15 +131,12 @@ final class ShopCluster implements AutoCloseable {
         Path approval = save("approval", with(sources, "genesis", "approve", "--dir", acme, genesis));
         run(with(sources.stream().limit(2).toList(), "genesis", "install", "--dir", acme, genesis, approval));
         run("genesis", "install", "--dir", shop, genesis, approval);
-        for (int id = 0; id < 4; id++) {
-            servers.add(ReplicaServer.fromDirectory(
-                    acme,
-                    id,
-                    Services.of(new KvStateMachine())
-                            .with("count", new Count())
-                            .with("echo", new Echo())
-                            .with("agenda", new Agenda().create())));
-        }
+        replicas.startFour(
+                acme,
+                () -> Services.of(new KvStateMachine())
+                        .with("count", new Count())
+                        .with("echo", new Echo())
+                        .with("agenda", new Agenda().create()));
     }
 
     private static Object[] with(List<Object> options, Object... command) {
@@ -188,7 +184,7 @@ final class ShopCluster implements AutoCloseable {
 
     /** Returns the configuration of an era once a client has learned it. */
     ClusterConfig awaitEra(long era) {
-        ClusterFixture.awaitEra(servers, era);
+        replicas.awaitEra(era);
         try (PbftClient client = PbftClient.connect(client())) {
             client.call(Payloads.prefix("echo").concat(Bytes.utf8("1")));
             Eventually.holds(
@@ -223,7 +219,6 @@ final class ShopCluster implements AutoCloseable {
     @Override
     public void close() {
         gate.complete(null);
-        servers.forEach(ReplicaServer::close);
-        servers.clear();
+        replicas.stopAll();
     }
 }

@@ -7,6 +7,7 @@ import io.pbft.cli.ClusterFixture;
 import io.pbft.cli.CommandRun;
 import io.pbft.cli.Eventually;
 import io.pbft.cli.PbftProcess;
+import io.pbft.cli.Replicas;
 import io.pbft.cli.cluster.ClusterDirectory;
 import io.pbft.cli.cluster.HeadFile;
 import io.pbft.cli.cluster.StatusResult;
@@ -29,14 +30,13 @@ import io.pbft.support.text.Json;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
-import java.util.ArrayList;
 import java.util.Collections;
 import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.IntFunction;
 import java.util.stream.IntStream;
-import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.AutoClose;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
@@ -53,7 +53,9 @@ class AuditInTwoSittingsIT {
     private static final int RECOVERED = 3;
 
     private final List<Integer> ports = FreePorts.reserveOn("127.0.0.1", 6);
-    private final List<ReplicaServer> replicas = new ArrayList<>();
+
+    @AutoClose
+    private final Replicas replicas = new Replicas();
 
     @TempDir
     private Path temp;
@@ -61,11 +63,6 @@ class AuditInTwoSittingsIT {
     private Consortium orgs;
     private Path genesis;
     private Path observerKey;
-
-    @AfterEach
-    void stopReplicas() {
-        replicas.forEach(ReplicaServer::close);
-    }
 
     @Test
     @SuppressWarnings("try")
@@ -117,18 +114,10 @@ class AuditInTwoSittingsIT {
 
     private void foundCluster() throws Exception {
         orgs = new Consortium(temp.resolve("organizations"));
-        List<Path> descriptors = new ArrayList<>();
-        for (String org : FOUNDERS) {
-            descriptors.add(orgs.create(org, ports.get(descriptors.size()), Consortium.Custody.FILE));
-        }
-        Path draft = orgs.mail(orgs.run(
-                "acme",
-                "genesis build --threshold 3 --parameter ledger=1 --parameter batchOperationsMax=1",
-                descriptors));
-        List<Path> approvals = orgs.approve("genesis", draft, FOUNDERS.toArray(String[]::new));
-        for (String org : List.of("acme", "birch", "cedar", "delta", "writer", "auditor")) {
-            orgs.run(org, "genesis install", draft, approvals);
-        }
+        List<Path> approved =
+                orgs.found(FOUNDERS, ports, "--threshold 3 --parameter ledger=1 --parameter batchOperationsMax=1");
+        orgs.run("writer", "genesis install", approved);
+        orgs.run("auditor", "genesis install", approved);
         genesis = Files.copy(orgs.dir("auditor").resolve("cluster.json"), temp.resolve("genesis.json"));
         StringBuilder enableRecovery = new StringBuilder("recover enable --period 1s");
         for (int id = 0; id < FOUNDERS.size(); id++) {
@@ -136,7 +125,7 @@ class AuditInTwoSittingsIT {
                     " --agent=" + id + "=" + orgs.run(FOUNDERS.get(id), "recover init", agentOptions(id)));
         }
         orgs.shell("delta", "sha256sum '" + genesis + "' > agent/program.sha256");
-        replicas.addAll(inParallel(FOUNDERS.size(), this::startReplica));
+        inParallel(FOUNDERS.size(), this::startReplica);
         pass("client add --public-key " + orgs.run("writer", "key generate"));
         orgs.run("writer", "key install client-0");
         pass("client add --observer --public-key " + orgs.run("auditor", "key generate"));
@@ -153,7 +142,7 @@ class AuditInTwoSittingsIT {
     }
 
     private ReplicaServer startReplica(int id) {
-        return ReplicaServer.fromDirectory(
+        return replicas.start(
                 orgs.dir(FOUNDERS.get(id)), id, BuiltInServices.of(ClusterConfig.read(genesis, new Ed25519())));
     }
 
@@ -163,9 +152,9 @@ class AuditInTwoSittingsIT {
 
     /** The test takes the place of the service manager that stops and starts the replica. */
     private void recover() throws Exception {
-        replicas.remove(RECOVERED).close();
+        replicas.stop(RECOVERED);
         orgs.run("delta", "recover run --once --give-up-seconds 300 --stop true --start true", agentOptions(RECOVERED));
-        replicas.add(startReplica(RECOVERED));
+        startReplica(RECOVERED);
     }
 
     private Path ledger(int id) {

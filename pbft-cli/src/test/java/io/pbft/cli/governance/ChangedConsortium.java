@@ -3,6 +3,7 @@ package io.pbft.cli.governance;
 import static java.nio.file.StandardCopyOption.COPY_ATTRIBUTES;
 
 import io.pbft.cli.Eventually;
+import io.pbft.cli.Replicas;
 import io.pbft.cli.cluster.ClusterDirectory;
 import io.pbft.cli.cluster.StatusResult;
 import io.pbft.cli.guest.TestImage;
@@ -12,7 +13,6 @@ import io.pbft.cli.service.TestJars;
 import io.pbft.crypto.Digest;
 import io.pbft.protocol.ClusterConfig;
 import io.pbft.protocol.membership.RecoveryPolicy;
-import io.pbft.replica.server.ReplicaServer;
 import io.pbft.replica.server.ServerOptions;
 import io.pbft.replica.server.net.FreePorts;
 import io.pbft.support.text.Json;
@@ -21,9 +21,7 @@ import java.nio.file.DirectoryStream;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
-import java.util.HashMap;
 import java.util.List;
-import java.util.Map;
 import picocli.CommandLine;
 
 /**
@@ -45,7 +43,7 @@ final class ChangedConsortium implements AutoCloseable {
     private final Consortium orgs;
     private final Path shared;
     private final List<Integer> ports = FreePorts.reserveOn("127.0.0.1", ORGS.size());
-    private final Map<String, ReplicaServer> servers = new HashMap<>();
+    private final Replicas replicas = new Replicas();
     private final List<Path> approvedGenesis = new ArrayList<>();
 
     ChangedConsortium(Path root) throws IOException {
@@ -68,8 +66,7 @@ final class ChangedConsortium implements AutoCloseable {
         renewKey();
         String reply = orgs.run("shop", "put new/key new-value --json");
         long seq = Json.parse(reply).required("seq").asLong();
-        ReplicaServer birch = servers.get("birch");
-        Eventually.holds("Birch has the write", () -> birch.status().lastExecuted() >= seq);
+        replicas.awaitExecuted(ORGS.indexOf("birch"), seq);
         orgs.run("birch", "backup", shared.resolve("backup"));
         orgs.run("birch", "config");
     }
@@ -152,18 +149,12 @@ final class ChangedConsortium implements AutoCloseable {
         ServiceOptions services =
                 CommandLine.populateCommand(new ServiceOptions(), "--service=" + shared.resolve("jars"));
         int id = ORGS.indexOf(org);
-        servers.put(
-                org,
-                ReplicaServer.start(
-                        config,
-                        id,
-                        directory.replicaDirectory(id),
-                        services.load(BuiltInServices.of(config)),
-                        ServerOptions.DEFAULT));
+        replicas.startWith(
+                config, directory.path(), id, services.load(BuiltInServices.of(config)), ServerOptions.DEFAULT);
     }
 
     void stop(String org) {
-        servers.remove(org).close();
+        replicas.stop(ORGS.indexOf(org));
     }
 
     /** Stops a replica, and waits until its key is old enough for a renewal. */
@@ -246,6 +237,6 @@ final class ChangedConsortium implements AutoCloseable {
 
     @Override
     public void close() {
-        servers.values().forEach(ReplicaServer::close);
+        replicas.stopAll();
     }
 }

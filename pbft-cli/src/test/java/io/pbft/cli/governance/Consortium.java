@@ -116,6 +116,26 @@ final class Consortium implements AutoCloseable {
         return run.err();
     }
 
+    /**
+     * Creates organizations with one replica each, and has them approve and install a genesis, which the first one builds.
+     *
+     * @param options the options of {@code genesis build}, which the arguments continue
+     * @return the genesis, followed by its approvals
+     */
+    List<Path> found(List<String> founders, List<Integer> ports, String options, Object... arguments) throws Exception {
+        List<Path> descriptors = new ArrayList<>();
+        for (String org : founders) {
+            descriptors.add(create(org, ports.get(descriptors.size()), Custody.FILE));
+        }
+        Path genesis = mail(run(founders.get(0), "genesis build " + options, List.of(arguments), descriptors));
+        List<Path> files = new ArrayList<>(List.of(genesis));
+        files.addAll(approve("genesis", genesis, founders.toArray(String[]::new)));
+        for (String org : founders) {
+            run(org, "genesis install", files);
+        }
+        return files;
+    }
+
     /** Creates an organization with one replica, and mails its descriptor. */
     Path create(String org, int port, Custody place) throws Exception {
         custody.put(org, place);

@@ -9,7 +9,7 @@ import io.pbft.cli.cluster.ClusterDirectory;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.stream.IntStream;
-import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.AutoClose;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
@@ -20,18 +20,15 @@ import org.junit.jupiter.api.io.TempDir;
 @Tag("slow")
 @Timeout(PbftProcess.TIMEOUT_SECONDS)
 class CorrectionTest {
+    @AutoClose
     private FourFounders cluster;
+
     private Consortium orgs;
 
     @BeforeEach
     void found(@TempDir Path temp) throws Exception {
         cluster = new FourFounders(temp);
         orgs = cluster.orgs;
-    }
-
-    @AfterEach
-    void stop() {
-        cluster.close();
     }
 
     @Test

@@ -7,7 +7,7 @@ import io.pbft.cli.PbftProcess;
 import io.pbft.cli.cluster.ClusterDirectory;
 import io.pbft.cli.cluster.ReplicaPack;
 import java.nio.file.Path;
-import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.AutoClose;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
@@ -18,18 +18,15 @@ import org.junit.jupiter.api.io.TempDir;
 @Tag("slow")
 @Timeout(PbftProcess.TIMEOUT_SECONDS)
 class ExpulsionTest {
+    @AutoClose
     private FourFounders cluster;
+
     private Consortium orgs;
 
     @BeforeEach
     void found(@TempDir Path temp) throws Exception {
         cluster = new FourFounders(temp);
         orgs = cluster.orgs;
-    }
-
-    @AfterEach
-    void stop() {
-        cluster.close();
     }
 
     private String spareReplica(String org) throws Exception {

@@ -1,18 +1,15 @@
 package io.pbft.cli.governance;
 
 import io.pbft.cli.Eventually;
+import io.pbft.cli.Replicas;
 import io.pbft.cli.cluster.ClusterDirectory;
 import io.pbft.protocol.ClusterConfig;
 import io.pbft.replica.kv.KvStateMachine;
-import io.pbft.replica.server.ReplicaServer;
 import io.pbft.replica.server.net.FreePorts;
 import java.nio.file.Path;
-import java.util.ArrayList;
 import java.util.List;
-import java.util.Map;
-import java.util.TreeMap;
 
-/** Acme, Birch, Cedar and Delta with a threshold of 3 and a ledger. Their replicas run in this JVM. */
+/** The organizations Acme, Birch, Cedar and Delta, whose replicas run in this JVM. */
 final class FourFounders implements AutoCloseable {
     static final List<String> NAMES = List.of("acme", "birch", "cedar", "delta");
 
@@ -22,34 +19,30 @@ final class FourFounders implements AutoCloseable {
     final List<Integer> ports = FreePorts.reserveOn("127.0.0.1", 6);
 
     /** The genesis, followed by its approvals. */
-    final List<Path> genesis = new ArrayList<>();
+    final List<Path> genesis;
 
-    private final Map<Integer, ReplicaServer> servers = new TreeMap<>();
+    final Replicas replicas = new Replicas();
 
+    /** Founds a cluster with a threshold of 3 and a ledger. */
     FourFounders(Path root) throws Exception {
+        this(root, "--threshold 3 --parameter ledger=1 --parameter checkpointInterval=4 --parameter window=16");
+    }
+
+    /** Founds a cluster with the given options of {@code genesis build}. */
+    FourFounders(Path root, String options) throws Exception {
         orgs = new Consortium(root);
-        List<Path> descriptors = new ArrayList<>();
+        genesis = orgs.found(NAMES, ports, options);
         for (String org : NAMES) {
-            descriptors.add(orgs.create(org, ports.get(descriptors.size()), Consortium.Custody.FILE));
-        }
-        genesis.add(orgs.mail(orgs.run(
-                "acme",
-                "genesis build --threshold 3 --parameter ledger=1",
-                List.of("--parameter", "checkpointInterval=4", "--parameter", "window=16"),
-                descriptors)));
-        genesis.addAll(orgs.approve("genesis", genesis.get(0), NAMES.toArray(String[]::new)));
-        for (String org : NAMES) {
-            orgs.run(org, "genesis install", genesis);
-            start(org, servers.size());
+            start(org, NAMES.indexOf(org));
         }
     }
 
     void start(String machine, int id) {
-        servers.put(id, ReplicaServer.fromDirectory(orgs.dir(machine), id, new KvStateMachine()));
+        replicas.start(orgs.dir(machine), id, new KvStateMachine());
     }
 
     void stop(int id) {
-        servers.remove(id).close();
+        replicas.stop(id);
     }
 
     ClusterConfig config(String machine) {
@@ -86,6 +79,6 @@ final class FourFounders implements AutoCloseable {
 
     @Override
     public void close() {
-        servers.values().forEach(ReplicaServer::close);
+        replicas.stopAll();
     }
 }

@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.pbft.cli.PbftProcess;
+import io.pbft.cli.Replicas;
 import io.pbft.cli.cluster.ClusterDirectory;
 import io.pbft.client.ClientConfig;
 import io.pbft.client.Follower;
@@ -18,16 +19,14 @@ import io.pbft.protocol.kv.KvOperation;
 import io.pbft.protocol.service.Bundle;
 import io.pbft.protocol.service.Service;
 import io.pbft.replica.kv.KvStateMachine;
-import io.pbft.replica.server.ReplicaServer;
 import io.pbft.replica.server.net.FreePorts;
 import io.pbft.replica.service.Bundles;
 import io.pbft.replica.service.Services;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
-import org.junit.jupiter.api.AfterAll;
+import org.junit.jupiter.api.AutoClose;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
@@ -38,30 +37,22 @@ import org.junit.jupiter.api.io.TempDir;
 @Tag("slow")
 @Timeout(PbftProcess.TIMEOUT_SECONDS)
 class GrantCommandsTest {
-    private static final String[] NAMES = {"acme", "birch", "cedar", "delta"};
-    private static final List<ReplicaServer> SERVERS = new ArrayList<>();
+
+    @AutoClose
+    private static final Replicas REPLICAS = new Replicas();
+
     private static Consortium orgs;
 
     @BeforeAll
     static void found(@TempDir Path temp) throws Exception {
         orgs = new Consortium(temp);
-        List<Path> descriptors = new ArrayList<>();
-        for (int port : FreePorts.reserveOn("127.0.0.1", NAMES.length)) {
-            descriptors.add(orgs.create(NAMES[descriptors.size()], port, Consortium.Custody.FILE));
-        }
-        Path genesis = orgs.mail(orgs.run("acme", "genesis build --threshold 2 --parameter ledger=1", descriptors));
-        List<Path> approvals = orgs.approve("genesis", genesis, NAMES);
-        orgs.run("shop", "genesis install", genesis, approvals);
-        for (String name : NAMES) {
-            orgs.run(name, "genesis install", genesis, approvals);
+        List<Path> genesis = orgs.found(
+                FourFounders.NAMES, FreePorts.reserveOn("127.0.0.1", 4), "--threshold 2 --parameter ledger=1");
+        orgs.run("shop", "genesis install", genesis);
+        for (int id = 0; id < 4; id++) {
             Services services = Services.of(new KvStateMachine()).with("bank", new KvStateMachine());
-            SERVERS.add(ReplicaServer.fromDirectory(orgs.dir(name), SERVERS.size(), Bundles.over(services)));
+            REPLICAS.start(orgs.dir(FourFounders.NAMES.get(id)), id, Bundles.over(services));
         }
-    }
-
-    @AfterAll
-    static void stop() {
-        SERVERS.forEach(ReplicaServer::close);
     }
 
     /** Enacts a proposal, and returns its review and result. */

@@ -20,7 +20,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
-import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.AutoClose;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
@@ -31,18 +31,15 @@ import org.junit.jupiter.api.io.TempDir;
 @Tag("slow")
 @Timeout(PbftProcess.TIMEOUT_SECONDS)
 class KeyReplacementTest {
+    @AutoClose
     private FourFounders cluster;
+
     private Consortium orgs;
 
     @BeforeEach
     void found(@TempDir Path temp) throws Exception {
         cluster = new FourFounders(temp);
         orgs = cluster.orgs;
-    }
-
-    @AfterEach
-    void stop() {
-        cluster.close();
     }
 
     private String newKey(String machine) throws Exception {

@@ -10,17 +10,13 @@ import io.pbft.client.PbftClient;
 import io.pbft.client.Reply;
 import io.pbft.crypto.Bytes;
 import io.pbft.protocol.kv.KvOperation;
-import io.pbft.replica.kv.KvStateMachine;
-import io.pbft.replica.server.ReplicaServer;
-import io.pbft.replica.server.net.FreePorts;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
-import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.stream.IntStream;
-import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.AutoClose;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
@@ -28,37 +24,25 @@ import org.junit.jupiter.api.io.TempDir;
 
 @Tag("slow")
 class LedgerBudgetCommandTest {
-    private static final List<String> NAMES = List.of("acme", "birch", "cedar", "delta");
+
     private static final Bytes KEY = Bytes.utf8("key");
 
-    private final List<ReplicaServer> servers = new ArrayList<>();
+    @AutoClose
+    private FourFounders cluster;
+
     private Consortium orgs;
     private Path genesis;
 
     @BeforeEach
     void found(@TempDir Path temp) throws Exception {
-        orgs = new Consortium(temp);
-        List<Path> descriptors = new ArrayList<>();
-        for (int port : FreePorts.reserveOn("127.0.0.1", 4)) {
-            descriptors.add(orgs.create(NAMES.get(descriptors.size()), port, Consortium.Custody.FILE));
-        }
-        Path built = orgs.mail(orgs.run("acme", "genesis build --threshold 2 --parameter ledger=1", descriptors));
-        List<Path> approvals = orgs.approve("genesis", built, NAMES.toArray(String[]::new));
-        for (String org : NAMES) {
-            orgs.run(org, "genesis install", built, approvals);
-            servers.add(ReplicaServer.fromDirectory(orgs.dir(org), servers.size(), new KvStateMachine()));
-        }
+        cluster = new FourFounders(temp, "--threshold 2 --parameter ledger=1");
+        orgs = cluster.orgs;
         genesis = Files.copy(orgs.dir("acme").resolve("cluster.json"), orgs.newMail());
         for (int id = 0; id < 2; id++) {
-            String org = NAMES.get(id);
+            String org = FourFounders.NAMES.get(id);
             pass("client add --quota 1MiB --org " + org + " --public-key " + orgs.run(org, "key generate"));
             orgs.run(org, "key install client-" + id);
         }
-    }
-
-    @AfterEach
-    void stop() {
-        servers.forEach(ReplicaServer::close);
     }
 
     private void pass(String command) throws Exception {
@@ -97,7 +81,7 @@ class LedgerBudgetCommandTest {
         }
         orgs.pass(orgs.propose("acme", "ledger budget 1GiB --org acme"), "acme");
         orgs.run("acme", "put key small");
-        stop();
+        cluster.replicas.stopAll();
         assertThat(orgs.fail("acme", "get --timeout 0.1 key"))
                 .contains("too few replicas")
                 .doesNotContain("budget");

@@ -19,16 +19,12 @@ import io.pbft.protocol.governance.Proposal;
 import io.pbft.protocol.membership.AdminOperation;
 import io.pbft.protocol.membership.AdminResult;
 import io.pbft.protocol.membership.AdminResult.Verdict;
-import io.pbft.replica.kv.KvStateMachine;
-import io.pbft.replica.server.ReplicaServer;
-import io.pbft.replica.server.net.FreePorts;
 import io.pbft.support.text.Json;
 import java.nio.file.Path;
 import java.time.Duration;
-import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
-import org.junit.jupiter.api.AfterAll;
+import org.junit.jupiter.api.AutoClose;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
@@ -39,33 +35,17 @@ import org.junit.jupiter.api.io.TempDir;
 @Tag("slow")
 @Timeout(PbftProcess.TIMEOUT_SECONDS)
 class ProposalStatusTest {
-    private static final String[] FOUNDERS = {"acme", "birch", "cedar", "delta"};
-    private static final List<ReplicaServer> SERVERS = new ArrayList<>();
-    private static final List<Integer> PORTS = FreePorts.reserveOn("127.0.0.1", 6);
+
+    @AutoClose
+    private static FourFounders cluster;
+
     private static Consortium orgs;
 
     @BeforeAll
     static void found(@TempDir Path temp) throws Exception {
-        orgs = new Consortium(temp);
-        List<Path> descriptors = new ArrayList<>();
-        for (String org : FOUNDERS) {
-            descriptors.add(orgs.create(org, PORTS.get(descriptors.size()), Consortium.Custody.FILE));
-        }
-        Path genesis = orgs.mail(orgs.run(
-                "acme",
-                "genesis build --threshold 1 --parameter ledger=1"
-                        + " --parameter checkpointInterval=8 --parameter window=32",
-                descriptors));
-        List<Path> approvals = orgs.approve("genesis", genesis, FOUNDERS);
-        for (String org : FOUNDERS) {
-            orgs.run(org, "genesis install", genesis, approvals);
-            SERVERS.add(ReplicaServer.fromDirectory(orgs.dir(org), SERVERS.size(), new KvStateMachine()));
-        }
-    }
-
-    @AfterAll
-    static void stop() {
-        SERVERS.forEach(ReplicaServer::close);
+        cluster = new FourFounders(
+                temp, "--threshold 1 --parameter ledger=1 --parameter checkpointInterval=8 --parameter window=32");
+        orgs = cluster.orgs;
     }
 
     private static String status(Path proposal) throws Exception {
@@ -95,7 +75,7 @@ class ProposalStatusTest {
         Path tune = orgs.propose("delta", "params set statusIntervalMillis=250");
         List<Path> earlyApproval = orgs.approve("proposal", tune, "delta");
         Path expel = pass(orgs.propose(
-                "acme", "org expel delta --admit", orgs.create("erie", PORTS.get(4), Consortium.Custody.FILE)));
+                "acme", "org expel delta --admit", orgs.create("erie", cluster.ports.get(4), Consortium.Custody.FILE)));
         assertThat(status(expel)).isEqualTo("waiting");
         assertThat(status(tune)).isEqualTo("open");
 
@@ -134,7 +114,7 @@ class ProposalStatusTest {
 
     @Test
     void strictCommandsPassADeliberateCancellation() throws Exception {
-        Path addition = pass(propose("member add --host 127.0.0.1 --port " + PORTS.get(4) + " --public-key "
+        Path addition = pass(propose("member add --host 127.0.0.1 --port " + cluster.ports.get(4) + " --public-key "
                 + orgs.run("acme", "key generate")));
         orgs.run("acme", "config");
         Path cancel = propose("member cancel --strict");
@@ -149,14 +129,14 @@ class ProposalStatusTest {
 
     @Test
     void waitFailsIfADifferentProposalAddsTheSameReplica() throws Exception {
-        String replica =
-                " --host 127.0.0.1 --port " + PORTS.get(5) + " --public-key " + orgs.run("acme", "key generate");
+        String replica = " --host 127.0.0.1 --port " + cluster.ports.get(5) + " --public-key "
+                + orgs.run("acme", "key generate");
         Path addition = propose("member add" + replica);
         pass(propose("member replace 3" + replica));
         try (AdminSession session = AdminOptions.connect(new ClusterDirectory(orgs.dir("acme")), List.of())) {
             Reconfiguration replacement = new Reconfiguration(session, new Reconfiguration.Listener() {});
             orgs.run("acme", "org join", pass(addition));
-            SERVERS.add(ReplicaServer.fromDirectory(orgs.dir("acme"), 4, new KvStateMachine()));
+            cluster.start("acme", 4);
             assertThatThrownBy(() -> replacement.awaitNoPendingPlan(Duration.ofMinutes(1)))
                     .hasMessageContaining("cancelled");
         }

@@ -4,15 +4,14 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.pbft.cli.CommandRun;
 import io.pbft.cli.PbftProcess;
+import io.pbft.cli.Replicas;
 import io.pbft.cli.cluster.ClusterDirectory;
 import io.pbft.cli.cluster.ReplicaPack;
 import io.pbft.replica.kv.KvStateMachine;
-import io.pbft.replica.server.ReplicaServer;
 import io.pbft.replica.server.net.FreePorts;
 import java.nio.file.Path;
-import java.util.ArrayList;
 import java.util.List;
-import org.junit.jupiter.api.AfterAll;
+import org.junit.jupiter.api.AutoClose;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
@@ -25,7 +24,9 @@ import org.junit.jupiter.params.provider.CsvSource;
 @Tag("slow")
 @Timeout(PbftProcess.TIMEOUT_SECONDS)
 class ProposingCommandsTest {
-    private static final List<ReplicaServer> SERVERS = new ArrayList<>();
+    @AutoClose
+    private static final Replicas REPLICAS = new Replicas();
+
     private static final List<Integer> PORTS = FreePorts.reserveOn("127.0.0.1", 7);
     private static Consortium orgs;
     private static List<Object> approvedGenesis;
@@ -53,16 +54,11 @@ class ProposingCommandsTest {
     }
 
     private static void start(String org, int id) {
-        SERVERS.add(ReplicaServer.fromDirectory(orgs.dir(org), id, new KvStateMachine()));
+        REPLICAS.start(orgs.dir(org), id, new KvStateMachine());
     }
 
     private static String pass(String command) throws Exception {
         return orgs.pass(orgs.propose("acme", command), "acme");
-    }
-
-    @AfterAll
-    static void stop() {
-        SERVERS.forEach(ReplicaServer::close);
     }
 
     @ParameterizedTest
@@ -110,7 +106,7 @@ class ProposingCommandsTest {
         start("acme", 4);
         assertThat(orgs.run("acme", "member wait")).contains("[0, 1, 2, 3, 4]");
 
-        SERVERS.remove(4).close();
+        REPLICAS.stop(4);
         assertThat(removalWarning())
                 .contains("replica 4 does not report its ledger", "data directory of replica 1")
                 .doesNotContain("could lose ledger entries");
@@ -130,7 +126,7 @@ class ProposingCommandsTest {
             start(org, 4);
             assertThat(orgs.run("acme", "member wait")).contains("[0, 1, 2, 3, 4]");
 
-            SERVERS.remove(4).close();
+            REPLICAS.stop(4);
             pass("org expel " + org);
         }
     }

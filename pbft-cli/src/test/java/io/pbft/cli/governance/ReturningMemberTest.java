@@ -16,7 +16,7 @@ import io.pbft.support.text.Json;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
-import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.AutoClose;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
@@ -29,7 +29,9 @@ import org.junit.jupiter.api.io.TempDir;
 class ReturningMemberTest {
     private static final String USED = "is or was already in use";
 
+    @AutoClose
     private FourFounders cluster;
+
     private Consortium orgs;
     private Path genesis;
 
@@ -38,11 +40,6 @@ class ReturningMemberTest {
         cluster = new FourFounders(temp);
         orgs = cluster.orgs;
         genesis = Files.copy(orgs.dir("birch").resolve("cluster.json"), temp.resolve("genesis.json"));
-    }
-
-    @AfterEach
-    void stop() {
-        cluster.close();
     }
 
     @Test

@@ -22,7 +22,6 @@ import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
-import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
@@ -85,24 +84,18 @@ class ServiceBugsIT {
     }
 
     private ClientConfig foundCluster() throws Exception {
-        List<Path> descriptors = new ArrayList<>();
-        for (int port : FreePorts.reserveOn("127.0.0.1", ORGS.size())) {
-            descriptors.add(orgs.create(ORGS.get(descriptors.size()), port, Consortium.Custody.FILE));
-        }
         // With these timeouts, only a call that does not end can cause a view change, however slow the machine is.
-        Path genesis = orgs.mail(orgs.run(
-                "acme",
-                "genesis build --threshold 3 --parameter ledger=1 --parameter eventBytesMax=4000000"
+        List<Path> genesis = orgs.found(
+                ORGS,
+                FreePorts.reserveOn("127.0.0.1", ORGS.size()),
+                "--threshold 3 --parameter ledger=1 --parameter eventBytesMax=4000000"
                         + " --parameter requestTimeoutMillis=120000 --parameter fairnessTimeoutMillis=120000"
                         + " --parameter disconnectedTimeoutMillis=120000 --service",
-                nextJar(),
-                descriptors));
-        List<Path> approvals = orgs.approve("genesis", genesis, ORGS.toArray(String[]::new));
+                nextJar());
         for (int id = 0; id < ORGS.size(); id++) {
-            orgs.run(ORGS.get(id), "genesis install", genesis, approvals);
             start(id);
         }
-        orgs.run("shop", "genesis install", genesis, approvals);
+        orgs.run("shop", "genesis install", genesis);
         Files.copy(orgs.dir("shop").resolve("cluster.json"), temp.resolve("genesis.json"));
         awaitAll("the replicas start", status -> status.connectedReplicas().size() >= 3);
         pass("client add --name shop --public-key " + orgs.run("shop", "key generate"));

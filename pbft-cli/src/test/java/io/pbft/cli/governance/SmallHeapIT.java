@@ -5,12 +5,11 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.pbft.cli.ClusterFixture;
 import io.pbft.cli.CommandRun;
 import io.pbft.cli.PbftProcess;
+import io.pbft.cli.Replicas;
 import io.pbft.cli.run.BuiltInServices;
 import io.pbft.protocol.ClusterConfig;
-import io.pbft.replica.server.ReplicaServer;
 import java.io.IOException;
 import java.nio.file.Path;
-import java.util.ArrayList;
 import java.util.List;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
@@ -27,10 +26,10 @@ class SmallHeapIT {
     @Test
     void commandWarnsBeforeTheChangeAndTheReplicaAfterIt() throws Exception {
         ClusterConfig cluster = ClusterFixture.create(dir, 1);
-        List<ReplicaServer> servers = new ArrayList<>();
-        try (PbftProcess small = startWithSmallHeap(dir)) {
+        try (Replicas replicas = new Replicas();
+                PbftProcess small = startWithSmallHeap(dir)) {
             for (int id = 0; id < 3; id++) {
-                servers.add(ReplicaServer.fromDirectory(dir, id, BuiltInServices.of(cluster)));
+                replicas.start(dir, id, BuiltInServices.of(cluster));
             }
             small.awaitErr(line -> line.contains("replica 3 serves"));
             assertThat(small.err()).doesNotContain(WARNING);
@@ -41,8 +40,6 @@ class SmallHeapIT {
 
             assertThat(raiseParameters("--accept-risks").exit()).isZero();
             small.awaitErr(line -> line.contains(WARNING));
-        } finally {
-            servers.forEach(ReplicaServer::close);
         }
     }
 

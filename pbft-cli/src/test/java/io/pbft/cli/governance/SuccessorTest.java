@@ -8,6 +8,7 @@ import io.pbft.cli.ClusterFixture;
 import io.pbft.cli.CommandRun;
 import io.pbft.cli.Eventually;
 import io.pbft.cli.PbftProcess;
+import io.pbft.cli.Replicas;
 import io.pbft.cli.cluster.ClusterDirectory;
 import io.pbft.cli.ledger.LedgerOptions;
 import io.pbft.cli.released.ObserverProcess;
@@ -34,7 +35,6 @@ import io.pbft.protocol.service.Timer;
 import io.pbft.replica.StateMachine;
 import io.pbft.replica.ledger.HeadFrames;
 import io.pbft.replica.ledger.LedgerReader;
-import io.pbft.replica.server.ReplicaServer;
 import io.pbft.replica.server.disk.BackupFile;
 import io.pbft.replica.server.net.FreePorts;
 import io.pbft.replica.service.JarStore;
@@ -50,11 +50,9 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Iterator;
 import java.util.List;
-import java.util.Map;
-import java.util.TreeMap;
 import java.util.function.UnaryOperator;
 import java.util.stream.IntStream;
-import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.AutoClose;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
@@ -72,7 +70,9 @@ class SuccessorTest {
     private static final List<String> OWNERS = List.of("acme", "acme", "birch", "cedar", "birch");
 
     private final Iterator<Integer> ports = FreePorts.reserveOn("127.0.0.1", 12).iterator();
-    private final Map<Integer, ReplicaServer> replicas = new TreeMap<>();
+
+    @AutoClose
+    private final Replicas replicas = new Replicas();
 
     @TempDir
     private Path temp;
@@ -98,19 +98,13 @@ class SuccessorTest {
         oldGenesis = old.resolve("genesis.json");
     }
 
-    @AfterEach
-    void stop() {
-        replicas.values().forEach(ReplicaServer::close);
-        replicas.clear();
-    }
-
     @Test
     void clientsContinueAndAnAuditorConnectsTheLedgers() throws Exception {
         found();
         startAll();
         assertThat(orgs.run("shop1", "get birch/greeting")).isEqualTo("hello-gamma");
         // Replica 3 was installed without the backup, and the quorum now needs its votes.
-        replicas.remove(1).close();
+        replicas.stop(1);
         Path receipt = orgs.newMail();
         orgs.run("shop1", "put birch/greeting continued --receipt", receipt);
         orgs.fail("shop1", "put acme/greeting forbidden");
@@ -157,7 +151,7 @@ class SuccessorTest {
                             + Path.of("../examples/verify_ledger.py").toAbsolutePath() + "' '" + genesis + "' '" + proof
                             + "'");
         }
-        stop();
+        replicas.stopAll();
         assertThat(audit("verify", oldLedger).out()).contains("The ledger is valid", "acme, birch, cedar approved");
         assertThat(audit("replay", oldLedger).err()).contains("--predecessor-backup");
         assertThat(audit("replay", oldLedger, "--predecessor-backup", backup).out())
@@ -198,14 +192,14 @@ class SuccessorTest {
         assertThat(orgs.run("acme1", "member wait")).contains("[0, 1, 2, 3, 4]");
         pass(enableRecovery.toString());
         awaitRecoverable(3);
-        replicas.remove(3).close();
+        replicas.stop(3);
         orgs.run("cedar1", "recover run --once --give-up-seconds 300 --stop true --start true", agentOptions(3));
         start(3);
         orgs.run("shop1", "put birch/greeting second");
-        replicas.remove(1).close();
+        replicas.stop(1);
         // The quorum now needs the recovered replica and the new one. The last checkpoint is the era boundary.
         pass("org threshold 2");
-        stop();
+        replicas.stopAll();
 
         backup = orgs.newMail();
         orgs.run("acme1", "backup --id 0", backup);
@@ -221,7 +215,7 @@ class SuccessorTest {
         assertThat(orgs.run("acme2", "config")).contains("ledger budget", "1073741824");
         assertThat(etcdRevision()).isGreaterThan(revision + 1_000_000);
         orgs.run("acme2", "backup --id 0", orgs.newMail());
-        stop();
+        replicas.stopAll();
         assertThat(audit("verify", oldLedger).out())
                 .contains("The ledger is valid", "The old ledger contains that head");
     }
@@ -235,14 +229,14 @@ class SuccessorTest {
         orgs.run("acme1", "backup --id 0", backup);
         putGreeting("lost");
         orgs.run("acme1", "backup --id 0", orgs.newMail());
-        stop();
+        replicas.stopAll();
         orgs.shell("acme1", "cp -r cluster/replica-0/ledger ../earlier-ledger");
         startAll();
         pass("org rotate cedar --approval-key " + ClusterDirectory.placeholderKey());
         putGreeting("later");
         orgs.run("acme1", "backup --id 0", orgs.newMail());
         Eventually.holds("the ledger has the transition", () -> Files.exists(ledger().resolve("eras/0/1")));
-        stop();
+        replicas.stopAll();
 
         Path oldLedger = ledger();
         Path firstGenesis = genesis;
@@ -272,7 +266,7 @@ class SuccessorTest {
         startAll();
         assertThat(orgs.run("shop1", "get birch/last-before-kill")).isEqualTo("gamma");
         orgs.run("acme1", "backup --id 0", orgs.newMail());
-        stop();
+        replicas.stopAll();
 
         Path oldLedger = old.resolve("acme/replica-0/ledger");
         assertThat(audit("verify", oldLedger).out())
@@ -302,7 +296,7 @@ class SuccessorTest {
         orgs.run("shop1", "put birch/greeting continued");
         assertThat(orgs.attempt("shop1", "get birch/last-before-kill").out()).doesNotContain("gamma");
         orgs.run("acme1", "backup --id 0", orgs.newMail());
-        stop();
+        replicas.stopAll();
         assertThat(audit("verify", old.resolve("acme/replica-0/ledger")).out())
                 .contains("Note: the founders left out 11 operations at sequence numbers 1729 to 1739");
     }
@@ -314,15 +308,15 @@ class SuccessorTest {
         orgs.run("shop1", "put birch/greeting first");
         orgs.run("acme1", "backup --id 0", orgs.newMail());
         // The quorum now needs the COMMIT of replica 0.
-        replicas.remove(1).close();
+        replicas.stop(1);
         putGreeting("kept");
-        stop();
+        replicas.stopAll();
         backup = orgs.newMail();
         orgs.run("acme1", "backup --id 0", backup);
         startAll();
         putGreeting("lost");
         orgs.run("acme1", "backup --id 0", orgs.newMail());
-        stop();
+        replicas.stopAll();
 
         Path oldLedger = ledger();
         oldGenesis = genesis;
@@ -512,7 +506,7 @@ class SuccessorTest {
     private void start(int id) {
         StateMachine machine =
                 BuiltInServices.of(ClusterConfig.read(genesis, new Ed25519())).withJars(JarStore.of(jars));
-        replicas.put(id, ReplicaServer.fromDirectory(orgs.dir(host(id)), id, layer.apply(machine)));
+        replicas.start(orgs.dir(host(id)), id, layer.apply(machine));
     }
 
     private List<Object> agentOptions(int id) {
@@ -530,13 +524,11 @@ class SuccessorTest {
     /** Waits until all replicas are connected and vote in Acme's era, and a replica's key is old enough to renew. */
     private void awaitRecoverable(int id) {
         ClusterConfig current = new ClusterDirectory(orgs.dir("acme1")).readNewestConfig();
-        for (ReplicaServer replica : replicas.values()) {
-            Eventually.holds(
-                    "the replica votes",
-                    () -> replica.status().era() == current.era().number()
-                            && replica.status().state().equals("NORMAL")
-                            && replica.status().connectedReplicas().size() == replicas.size() - 1);
-        }
+        replicas.awaitAll(
+                "the replicas vote",
+                status -> status.era() == current.era().number()
+                        && status.state().equals("NORMAL")
+                        && status.connectedReplicas().size() == replicas.ids().size() - 1);
         RecoveryPolicy policy = current.era().recovery();
         long earliest = policy.nextRenewalMillis(policy.agent(id).orElseThrow());
         Eventually.holds("half a period passes", () -> System.currentTimeMillis() > earliest);
@@ -546,8 +538,7 @@ class SuccessorTest {
     private void putGreeting(String value) throws Exception {
         String reply = orgs.run("shop1", "put birch/greeting " + value + " --json");
         long seq = Json.parse(reply).required("seq").asLong();
-        ReplicaServer source = replicas.get(0);
-        Eventually.holds("replica 0 executes", () -> source.status().lastExecuted() >= seq);
+        replicas.awaitExecuted(0, seq);
     }
 
     private Bytes call(Bytes operation) {

@@ -9,6 +9,7 @@ import io.pbft.checkpoint.journal.SegmentJournal;
 import io.pbft.cli.CommandRun;
 import io.pbft.cli.Eventually;
 import io.pbft.cli.PbftProcess;
+import io.pbft.cli.Replicas;
 import io.pbft.cli.released.ObserverProcess;
 import io.pbft.cli.run.BuiltInServices;
 import io.pbft.cli.service.TestJars;
@@ -27,7 +28,6 @@ import io.pbft.protocol.service.Service;
 import io.pbft.replica.StateMachine;
 import io.pbft.replica.journal.PromiseSealer;
 import io.pbft.replica.ledger.HeadFrames;
-import io.pbft.replica.server.ReplicaServer;
 import io.pbft.replica.server.disk.BackupFile;
 import io.pbft.replica.server.disk.BackupJournal;
 import io.pbft.replica.server.files.DurableFile;
@@ -62,7 +62,7 @@ class UnreproducibleOutcomeTest {
     private static final List<String> ORGS = List.of("acme", "birch", "cedar", "delta");
 
     private final Iterator<Integer> ports = FreePorts.reserveOn("127.0.0.1", 8).iterator();
-    private final List<ReplicaServer> replicas = new ArrayList<>();
+    private final Replicas replicas = new Replicas();
     private Consortium orgs;
     private Path jar;
     private Path genesis;
@@ -107,8 +107,7 @@ class UnreproducibleOutcomeTest {
     @AfterEach
     @AfterAll
     void stop() {
-        replicas.forEach(ReplicaServer::close);
-        replicas.clear();
+        replicas.stopAll();
         System.clearProperty(UnreproducibleEcho.PROPERTY);
     }
 
@@ -293,7 +292,7 @@ class UnreproducibleOutcomeTest {
         for (String org : ORGS) {
             StateMachine machine =
                     BuiltInServices.of(ClusterConfig.read(file, new Ed25519())).withJars(JarStore.of(jar));
-            replicas.add(ReplicaServer.fromDirectory(orgs.dir(org + suffix), ORGS.indexOf(org), machine));
+            replicas.start(orgs.dir(org + suffix), ORGS.indexOf(org), machine);
         }
         return file;
     }

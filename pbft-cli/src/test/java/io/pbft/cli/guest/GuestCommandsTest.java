@@ -4,12 +4,12 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import io.pbft.cli.CommandRun;
+import io.pbft.cli.Replicas;
 import io.pbft.cli.run.BuiltInServices;
 import io.pbft.crypto.Bytes;
 import io.pbft.crypto.Digest;
 import io.pbft.protocol.ClusterConfig;
 import io.pbft.replica.server.NewCluster;
-import io.pbft.replica.server.ReplicaServer;
 import io.pbft.replica.server.net.FreePorts;
 import io.pbft.support.Exit;
 import io.pbft.support.text.Json;
@@ -18,7 +18,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
-import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.AutoClose;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
@@ -26,8 +26,9 @@ import org.junit.jupiter.api.io.TempDir;
 
 /** Runs the guest commands against four replicas in this process, with programs that the test assembles. */
 class GuestCommandsTest {
+    @AutoClose
+    private final Replicas replicas = new Replicas();
 
-    private final List<ReplicaServer> servers = new ArrayList<>();
     private Path dir;
     private Path image;
 
@@ -46,13 +47,8 @@ class GuestCommandsTest {
                 created.clients(),
                 created.parameters());
         for (int id = 0; id < addresses.size(); id++) {
-            servers.add(ReplicaServer.fromDirectory(dir, id, BuiltInServices.of(older)));
+            replicas.start(dir, id, BuiltInServices.of(older));
         }
-    }
-
-    @AfterEach
-    void stopCluster() {
-        servers.forEach(ReplicaServer::close);
     }
 
     @Test

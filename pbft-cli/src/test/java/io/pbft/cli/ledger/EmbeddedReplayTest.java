@@ -6,6 +6,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.pbft.cli.CommandRun;
 import io.pbft.cli.Eventually;
+import io.pbft.cli.Replicas;
 import io.pbft.client.ClientConfig;
 import io.pbft.client.PbftClient;
 import io.pbft.client.admin.AdminClient;
@@ -19,13 +20,11 @@ import io.pbft.replica.StateMachine;
 import io.pbft.replica.kv.KvStateMachine;
 import io.pbft.replica.server.NewCluster;
 import io.pbft.replica.server.Replay;
-import io.pbft.replica.server.ReplicaServer;
 import io.pbft.replica.service.Bundles;
 import io.pbft.support.Exit;
 import io.pbft.support.text.Json;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.util.ArrayList;
 import java.util.List;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
@@ -64,26 +63,22 @@ class EmbeddedReplayTest {
         ClusterConfig genesis = NewCluster.local(4).withParameters(parameters).in(dir);
         String ledger = dir.resolve("replica-0/ledger").toString();
         Path backup = dir.resolve("state.backup");
-        List<ReplicaServer> replicas = new ArrayList<>();
-        for (int id = 0; id < 4; id++) {
-            replicas.add(ReplicaServer.fromDirectory(dir, id, Bundles.over(versions("5"))));
-        }
-        try (PbftClient client = PbftClient.connect(ClientConfig.fromDirectory(dir, 0));
-                AdminClient admin = AdminClient.fromDirectory(dir)) {
-            long first = client.call(Bundle.of(List.of(put("a"), put("b")))).seq();
-            ReplicaServer source = replicas.get(0);
-            Eventually.holds("replica 0 has the write", () -> source.status().lastExecuted() >= first);
-            run("backup", "--dir", dir, backup);
-            admin.activateService("store", 2);
-            long last = client.call(put("c")).seq();
-            run("backup", "--dir", dir, dir.resolve("second.backup")); // makes the replicas take a checkpoint
-            Eventually.holds(
-                    "the head covers the last write",
-                    () -> seqOf(CommandRun.of(
-                                    "ledger", "verify", ledger, "--genesis", dir.resolve("cluster.json"), "--json"))
-                            >= last);
-        } finally {
-            replicas.forEach(ReplicaServer::close);
+        try (Replicas replicas = new Replicas()) {
+            replicas.startFour(dir, () -> Bundles.over(versions("5")));
+            try (PbftClient client = PbftClient.connect(ClientConfig.fromDirectory(dir, 0));
+                    AdminClient admin = AdminClient.fromDirectory(dir)) {
+                long first = client.call(Bundle.of(List.of(put("a"), put("b")))).seq();
+                replicas.awaitExecuted(0, first);
+                run("backup", "--dir", dir, backup);
+                admin.activateService("store", 2);
+                long last = client.call(put("c")).seq();
+                run("backup", "--dir", dir, dir.resolve("second.backup")); // makes the replicas take a checkpoint
+                Eventually.holds(
+                        "the head covers the last write",
+                        () -> seqOf(CommandRun.of(
+                                        "ledger", "verify", ledger, "--genesis", dir.resolve("cluster.json"), "--json"))
+                                >= last);
+            }
         }
 
         Replay replay = Replay.of(ledger, genesis);

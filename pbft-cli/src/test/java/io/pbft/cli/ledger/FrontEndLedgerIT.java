@@ -3,25 +3,22 @@ package io.pbft.cli.ledger;
 import static io.pbft.cli.ClusterFixture.run;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.pbft.cli.ClusterFixture;
 import io.pbft.cli.CommandRun;
 import io.pbft.cli.Eventually;
 import io.pbft.cli.PbftProcess;
+import io.pbft.cli.Replicas;
 import io.pbft.cli.cluster.ClusterDirectory;
 import io.pbft.cli.run.BuiltInServices;
 import io.pbft.client.ClientConfig;
 import io.pbft.client.PbftClient;
 import io.pbft.etcd.codec.Call;
 import io.pbft.protocol.ClusterConfig;
-import io.pbft.replica.server.ReplicaServer;
 import io.pbft.replica.server.net.FreePorts;
 import io.pbft.support.Exit;
 import io.pbft.zookeeper.tree.Write;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.util.ArrayList;
-import java.util.List;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Tag;
@@ -42,14 +39,11 @@ class FrontEndLedgerIT {
         ClusterConfig genesis = new ClusterDirectory(dir)
                 .create(new ClusterDirectory.Layout("127.0.0.1", FreePorts.reserveOn("127.0.0.1", 4), 1));
         Files.copy(dir.resolve("cluster.json"), root.resolve("genesis.json"));
-        List<ReplicaServer> servers = new ArrayList<>();
-        try {
-            for (int id = 0; id < 4; id++) {
-                servers.add(ReplicaServer.fromDirectory(dir, id, BuiltInServices.of(genesis)));
-            }
+        try (Replicas replicas = new Replicas()) {
+            replicas.startFour(dir, () -> BuiltInServices.of(genesis));
             run("put", "--dir", dir, "payment", "1000000");
             run("params", "set", "--dir", dir, "ledger=1", "checkpointInterval=4", "window=16");
-            ClusterFixture.awaitEra(servers, 1);
+            replicas.awaitEra(1);
             run("backup", "--dir", dir, root.resolve("backup"));
             run("params", "set", "--dir", dir, "clockSkewMillis=3600000");
             try (PbftClient client = PbftClient.connect(ClientConfig.fromDirectory(dir, 0))) {
@@ -58,8 +52,6 @@ class FrontEndLedgerIT {
             run("backup", "--dir", dir, root.resolve("final"));
             Eventually.holds(
                     "the last write is certified", () -> tryShow().out().contains("CloseSession"));
-        } finally {
-            servers.forEach(ReplicaServer::close);
         }
     }
 

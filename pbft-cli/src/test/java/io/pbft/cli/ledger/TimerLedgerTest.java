@@ -7,6 +7,7 @@ import io.pbft.checkpoint.State;
 import io.pbft.checkpoint.StateView;
 import io.pbft.cli.CommandRun;
 import io.pbft.cli.Eventually;
+import io.pbft.cli.Replicas;
 import io.pbft.cli.cluster.LocalAdminClient;
 import io.pbft.cli.run.BuiltInServices;
 import io.pbft.client.ClientConfig;
@@ -21,7 +22,6 @@ import io.pbft.protocol.service.Service;
 import io.pbft.replica.Operation;
 import io.pbft.replica.StateMachine;
 import io.pbft.replica.server.NewCluster;
-import io.pbft.replica.server.ReplicaServer;
 import io.pbft.replica.server.net.FreePorts;
 import io.pbft.replica.service.JarStore;
 import io.pbft.replica.service.PinnedJar;
@@ -40,7 +40,7 @@ import java.util.jar.Attributes;
 import java.util.jar.JarOutputStream;
 import java.util.jar.Manifest;
 import java.util.zip.ZipEntry;
-import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.AutoClose;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
@@ -51,7 +51,8 @@ class TimerLedgerTest {
     private static final Service<String, String> ESCROW =
             Service.of(Format.text(), Format.text()).named("escrow");
 
-    private final List<ReplicaServer> servers = new ArrayList<>();
+    @AutoClose
+    private final Replicas replicas = new Replicas();
 
     @TempDir
     private Path temp;
@@ -93,12 +94,6 @@ class TimerLedgerTest {
         }
     }
 
-    @AfterEach
-    void stop() {
-        servers.forEach(ReplicaServer::close);
-        servers.clear();
-    }
-
     @Test
     void idleClusterFiresTimersAndItsLedgerAndEventsShowThem() throws IOException {
         Path dir = temp.resolve("cluster");
@@ -128,7 +123,7 @@ class TimerLedgerTest {
                                 .split("  timer  EXECUTED")
                                 .length
                         == 3);
-        stop();
+        replicas.stopAll();
 
         assertThat(run("ledger", "verify", ledger, "--genesis", genesis)).contains("The ledger is valid");
         assertThat(run("ledger", "show", ledger, "--genesis", genesis, "--service", jar, "--key", "expired"))
@@ -146,7 +141,7 @@ class TimerLedgerTest {
             new ServiceClient<>(client, ESCROW).call("repeat");
         }
         run("backup", "--dir", dir, temp.resolve("backup"));
-        stop();
+        replicas.stopAll();
 
         Path restored = temp.resolve("restored");
         assertThat(restore(restored, jar).exit()).isZero();
@@ -167,7 +162,7 @@ class TimerLedgerTest {
             }
         }
         run("backup", "--dir", dir, temp.resolve("backup"));
-        stop();
+        replicas.stopAll();
 
         Path restored = temp.resolve("restored");
         CommandRun undecided = restore(temp.resolve("undecided"), jar);
@@ -220,7 +215,7 @@ class TimerLedgerTest {
 
     private String metrics() {
         try {
-            return LocalAdminClient.getText(servers.get(0).adminPort(), "/metrics", Duration.ofMinutes(1));
+            return LocalAdminClient.getText(replicas.get(0).adminPort(), "/metrics", Duration.ofMinutes(1));
         } catch (IOException e) {
             throw new UncheckedIOException(e);
         }
@@ -244,8 +239,7 @@ class TimerLedgerTest {
         ClusterConfig config = ClusterConfig.read(dir.resolve("cluster.json"), new Ed25519());
         for (int id = 0; id < 4; id++) {
             JarStore jars = JarStore.of().add(PinnedJar.read(jar));
-            servers.add(ReplicaServer.fromDirectory(
-                    dir, id, BuiltInServices.of(config).withJars(jars)));
+            replicas.start(dir, id, BuiltInServices.of(config).withJars(jars));
         }
     }
 

@@ -7,6 +7,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import com.fasterxml.jackson.databind.JsonNode;
 import io.pbft.cli.CommandRun;
 import io.pbft.cli.Eventually;
+import io.pbft.cli.Replicas;
 import io.pbft.cli.released.ReleasedArchive;
 import io.pbft.cli.run.BuiltInServices;
 import io.pbft.client.ClientConfig;
@@ -15,7 +16,6 @@ import io.pbft.crypto.Digest;
 import io.pbft.protocol.ClusterConfig;
 import io.pbft.protocol.ProtocolParameters;
 import io.pbft.replica.server.NewCluster;
-import io.pbft.replica.server.ReplicaServer;
 import io.pbft.replica.service.JarStore;
 import io.pbft.support.Exit;
 import io.pbft.support.jar.ServiceJar;
@@ -63,16 +63,13 @@ class TryCommandTest {
                         ProtocolParameters.NEW_CLUSTER.toBuilder().ledger(1).build())
                 .in(dir);
         genesis = Files.copy(dir.resolve("cluster.json"), dir.resolve("genesis.json"));
-        List<ReplicaServer> replicas = new ArrayList<>();
-        try (PbftClient client = PbftClient.connect(ClientConfig.fromDirectory(dir, 0))) {
-            for (int id = 0; id < 4; id++) {
-                replicas.add(ReplicaServer.fromDirectory(
-                        dir,
-                        id,
-                        ServiceJar.load(legacy)
-                                .addTo(BuiltInServices.of(config))
-                                .withJars(JarStore.of(notes))));
-            }
+        try (Replicas replicas = new Replicas();
+                PbftClient client = PbftClient.connect(ClientConfig.fromDirectory(dir, 0))) {
+            replicas.startFour(
+                    dir,
+                    () -> ServiceJar.load(legacy)
+                            .addTo(BuiltInServices.of(config))
+                            .withJars(JarStore.of(notes)));
             run("service", "activate", "--dir", dir, notes);
             run("limit", "--dir", dir, "2MiB");
             for (String key : List.of("a", "b", "c")) {
@@ -100,8 +97,6 @@ class TryCommandTest {
                                             work)
                                     .exit()
                             == Exit.OK);
-        } finally {
-            replicas.forEach(ReplicaServer::close);
         }
         inputs = digestsOfInputs();
     }

@@ -3,19 +3,16 @@ package io.pbft.cli.ledger;
 import static io.pbft.cli.ClusterFixture.run;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.pbft.cli.Eventually;
 import io.pbft.cli.PbftProcess;
+import io.pbft.cli.Replicas;
 import io.pbft.cli.run.BuiltInServices;
 import io.pbft.client.ClientConfig;
 import io.pbft.client.PbftClient;
 import io.pbft.protocol.ClusterConfig;
 import io.pbft.replica.server.NewCluster;
-import io.pbft.replica.server.ReplicaServer;
 import io.pbft.support.Exit;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.util.ArrayList;
-import java.util.List;
 import java.util.stream.IntStream;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
@@ -32,12 +29,9 @@ class TryLargeStateIT {
     void stateMayExceedTheHeapButTheWritesOfAMigrationMayNot() throws Exception {
         Path dir = temp.resolve("cluster");
         ClusterConfig config = NewCluster.local(4).in(dir);
-        List<ReplicaServer> replicas = new ArrayList<>();
-        try (PbftClient client = PbftClient.connect(ClientConfig.fromDirectory(dir, 0))) {
-            for (int id = 0; id < 4; id++) {
-                replicas.add(ReplicaServer.fromDirectory(
-                        dir, id, BuiltInServices.of(config).with("notes", new TrialJars.Notes())));
-            }
+        try (Replicas replicas = new Replicas();
+                PbftClient client = PbftClient.connect(ClientConfig.fromDirectory(dir, 0))) {
+            replicas.startFour(dir, () -> BuiltInServices.of(config).with("notes", new TrialJars.Notes()));
             long last = IntStream.range(0, 4 * (HEAP_MIB + 8))
                     .mapToObj(i -> client.submit(TrialJars.request("notes", "large" + i)))
                     .toList()
@@ -45,11 +39,8 @@ class TryLargeStateIT {
                     .mapToLong(reply -> PbftClient.await(reply).seq())
                     .max()
                     .orElseThrow();
-            ReplicaServer source = replicas.get(0);
-            Eventually.holds("replica 0 has the writes", () -> source.status().lastExecuted() >= last);
+            replicas.awaitExecuted(0, last);
             run("backup", "--dir", dir, temp.resolve("backup"));
-        } finally {
-            replicas.forEach(ReplicaServer::close);
         }
         assertThat(Files.size(temp.resolve("backup"))).isGreaterThan(HEAP_MIB << 20);
 

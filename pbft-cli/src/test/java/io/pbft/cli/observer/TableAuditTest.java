@@ -11,6 +11,7 @@ import io.pbft.checkpoint.State;
 import io.pbft.checkpoint.StateView;
 import io.pbft.cli.CommandRun;
 import io.pbft.cli.Eventually;
+import io.pbft.cli.Replicas;
 import io.pbft.cli.ledger.LedgerOptions;
 import io.pbft.cli.run.BuiltInServices;
 import io.pbft.cli.service.TestJars;
@@ -27,7 +28,6 @@ import io.pbft.replica.ledger.LedgerDirectory;
 import io.pbft.replica.ledger.files.MemoryLedgerFiles;
 import io.pbft.replica.ledger.replay.LedgerReplay;
 import io.pbft.replica.server.NewCluster;
-import io.pbft.replica.server.ReplicaServer;
 import io.pbft.replica.service.ServiceProvider;
 import io.pbft.replica.table.Index;
 import io.pbft.replica.table.Table;
@@ -36,7 +36,6 @@ import io.pbft.support.jar.ServiceFiles;
 import java.net.InetAddress;
 import java.net.InetSocketAddress;
 import java.nio.file.Path;
-import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
@@ -106,16 +105,15 @@ public class TableAuditTest {
         copy.putGenesis(Bytes.utf8(genesis.toJson()));
         LedgerReplay replay =
                 new LedgerReplay(copy.source(), genesis, new Ed25519(), machine(jar, genesis), work.resolve("replay"));
-        List<ReplicaServer> replicas = new ArrayList<>();
-        try (PbftClient client = PbftClient.connect(ClientConfig.fromDirectory(dir, 0))) {
+        try (Replicas replicas = new Replicas();
+                PbftClient client = PbftClient.connect(ClientConfig.fromDirectory(dir, 0))) {
             for (int id = 0; id < 4; id++) {
-                replicas.add(ReplicaServer.fromDirectory(dir, id, machine(jar, genesis)));
+                replicas.start(dir, id, machine(jar, genesis));
             }
             client.call(Service.prefix("bank").concat(Bytes.utf8("-we")));
             long last = client.call(Service.prefix("bank").concat(Bytes.utf8("we st")))
                     .seq();
-            Eventually.holds(
-                    "replica 0 has the write", () -> replicas.get(0).status().lastExecuted() >= last);
+            replicas.awaitExecuted(0, last);
             run("backup", "--dir", dir, "--id", 0, work.resolve("forces-a-checkpoint.backup"));
             try (Observer observer = new Observer(
                             genesis,
@@ -133,8 +131,6 @@ public class TableAuditTest {
                 checkProofs("http://127.0.0.1:" + endpoint.port());
                 checkLookups(new Lookups(observer, copy.source()));
             }
-        } finally {
-            replicas.forEach(ReplicaServer::close);
         }
 
         assertThat(changes(ledger, jar, "--table=payments")).hasSize(2);

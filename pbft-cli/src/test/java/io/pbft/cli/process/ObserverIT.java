@@ -3,10 +3,10 @@ package io.pbft.cli.process;
 import static io.pbft.cli.ClusterFixture.run;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.pbft.cli.ClusterFixture;
 import io.pbft.cli.CommandRun;
 import io.pbft.cli.Eventually;
 import io.pbft.cli.PbftProcess;
+import io.pbft.cli.Replicas;
 import io.pbft.cli.cluster.ClusterDirectory;
 import io.pbft.cli.run.BuiltInServices;
 import io.pbft.client.ClientConfig;
@@ -20,7 +20,6 @@ import io.pbft.replica.kv.KvStateMachine;
 import io.pbft.replica.ledger.HeadFrames;
 import io.pbft.replica.ledger.proof.LedgerProof;
 import io.pbft.replica.ledger.proof.ProofFile;
-import io.pbft.replica.server.ReplicaServer;
 import io.pbft.replica.server.net.FreePorts;
 import io.pbft.support.text.Json;
 import java.io.ByteArrayInputStream;
@@ -34,12 +33,10 @@ import java.net.http.HttpResponse;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.util.ArrayList;
-import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.stream.Stream;
-import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.AutoClose;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
@@ -52,7 +49,9 @@ class ObserverIT {
 
     private final HttpClient http =
             HttpClient.newBuilder().version(HttpClient.Version.HTTP_1_1).build();
-    private final List<ReplicaServer> servers = new ArrayList<>();
+
+    @AutoClose
+    private final Replicas replicas = new Replicas();
 
     @TempDir
     private Path temp;
@@ -114,16 +113,8 @@ class ObserverIT {
                 .create(new ClusterDirectory.Layout("127.0.0.1", FreePorts.reserveOn("127.0.0.1", 4), 1)
                         .withLedger(ledger));
         genesisFile = Files.copy(dir.resolve("cluster.json"), temp.resolve("genesis.json"));
-        for (int id = 0; id < 4; id++) {
-            servers.add(ReplicaServer.fromDirectory(
-                    dir, id, BuiltInServices.of(genesis).with("extra", new KvStateMachine())));
-        }
+        replicas.startFour(dir, () -> BuiltInServices.of(genesis).with("extra", new KvStateMachine()));
         client = Integer.parseInt(run("client", "add", "--dir", dir, "--observer"));
-    }
-
-    @AfterEach
-    void stopReplicas() {
-        servers.forEach(ReplicaServer::close);
     }
 
     private RunningObserver observeVoters(String name, int id, Object... options) throws Exception {
@@ -150,7 +141,7 @@ class ObserverIT {
             assertThat(send(refused.request("/head")).statusCode()).isEqualTo(404);
         }
         for (int id = 0; id < 4; id++) {
-            ClusterFixture.awaitEra(servers, 1 + id);
+            replicas.awaitEra(1 + id);
             run("key", "rotate", "--dir", dir, "replica-" + id);
         }
         writeAndCheckpoint("three");
@@ -236,7 +227,7 @@ class ObserverIT {
         startCluster(false);
         run("put", "--dir", dir, "early", MARKUP);
         run("params", "set", "--dir", dir, "ledger=1", "checkpointInterval=4", "window=16");
-        ClusterFixture.awaitEra(servers, 1);
+        replicas.awaitEra(1);
         writeAndCheckpoint("one");
         Path backup = temp.resolve("backup");
         run("backup", "--dir", dir, backup);

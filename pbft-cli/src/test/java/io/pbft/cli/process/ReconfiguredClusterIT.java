@@ -4,10 +4,10 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatCode;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import io.pbft.cli.ClusterFixture;
 import io.pbft.cli.CommandRun;
 import io.pbft.cli.Main;
 import io.pbft.cli.PbftProcess;
+import io.pbft.cli.Replicas;
 import io.pbft.cli.backup.BackupTrust;
 import io.pbft.cli.cluster.ClusterDirectory;
 import io.pbft.cli.support.StandardOutput;
@@ -18,9 +18,6 @@ import io.pbft.crypto.Ed25519;
 import io.pbft.protocol.ClusterConfig;
 import io.pbft.protocol.ClusterConfig.ReplicaInfo;
 import io.pbft.protocol.proof.EraProofChain;
-import io.pbft.replica.kv.KvStateMachine;
-import io.pbft.replica.server.ReplicaServer;
-import io.pbft.replica.server.ServerOptions;
 import io.pbft.replica.server.disk.BackupFile;
 import io.pbft.replica.server.net.FreePorts;
 import io.pbft.support.cluster.KnownEras;
@@ -36,7 +33,7 @@ import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.zip.GZIPOutputStream;
-import org.junit.jupiter.api.AfterAll;
+import org.junit.jupiter.api.AutoClose;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
@@ -47,7 +44,8 @@ import org.junit.jupiter.api.io.TempDir;
 @Tag("slow")
 @Timeout(PbftProcess.TIMEOUT_SECONDS)
 class ReconfiguredClusterIT {
-    private static final List<ReplicaServer> SERVERS = new ArrayList<>();
+    @AutoClose
+    private static final Replicas REPLICAS = new Replicas();
 
     @TempDir
     private static Path temp;
@@ -62,8 +60,7 @@ class ReconfiguredClusterIT {
         ClusterConfig first =
                 folder.create(new ClusterDirectory.Layout("127.0.0.1", FreePorts.reserveOn("127.0.0.1", 4), 1));
         for (int id = 0; id < 4; id++) {
-            SERVERS.add(ReplicaServer.start(
-                    first, id, folder.replicaDirectory(id), new KvStateMachine(), ServerOptions.DEFAULT));
+            REPLICAS.startWith(first, folder.path(), id);
         }
         run("put", "--dir", dir, "--receipt", temp.resolve("0.receipt"), "greeting", "hello");
         keepConfig(0);
@@ -71,7 +68,7 @@ class ReconfiguredClusterIT {
         run("key", "rotate", "--dir", dir, "admin-0");
         for (int era = 1; era <= 3; era++) {
             run("key", "rotate", "--dir", dir, "replica-" + era);
-            ClusterFixture.awaitEra(SERVERS, era);
+            REPLICAS.awaitEra(era);
             keepConfig(era);
             if (era == 1) {
                 takeBackup(era);
@@ -79,14 +76,9 @@ class ReconfiguredClusterIT {
         }
         run("put", "--dir", dir, "--receipt", temp.resolve("3.receipt"), "--receipt-from-era", 0, "k", "\033[2J");
         takeBackup(3);
-        SERVERS.remove(3).close();
+        REPLICAS.stop(3);
         run("put", "--dir", dir, "late", "write");
         stoppedBackup = run("backup", "--dir", dir, "--id", 3, "--json", temp.resolve("stopped.backup"));
-    }
-
-    @AfterAll
-    static void stop() {
-        SERVERS.forEach(ReplicaServer::close);
     }
 
     private static CommandRun run(Object... words) {

@@ -8,6 +8,7 @@ import io.pbft.cli.ClusterFixture;
 import io.pbft.cli.CommandRun;
 import io.pbft.cli.Eventually;
 import io.pbft.cli.PbftProcess;
+import io.pbft.cli.Replicas;
 import io.pbft.cli.cluster.ClusterDirectory;
 import io.pbft.cli.cluster.StatusResult;
 import io.pbft.client.ClientConfig;
@@ -30,7 +31,6 @@ import io.pbft.replica.ledger.LedgerSource;
 import io.pbft.replica.ledger.RemoteLedgerSource;
 import io.pbft.replica.ledger.location.LedgerLocation;
 import io.pbft.replica.server.ReplicaFolder;
-import io.pbft.replica.server.ReplicaServer;
 import io.pbft.replica.server.ReplicaStatus;
 import io.pbft.transport.FrameHandler;
 import io.pbft.transport.InboundConnection;
@@ -41,32 +41,27 @@ import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.stream.Stream;
-import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.AutoClose;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /** Replicas 0 to 2 run in this process. Replica 3 runs in a separate process, so that it can be killed. */
 class VoterLedgerIT {
-    private final List<ReplicaServer> servers = new ArrayList<>();
+    @AutoClose
+    private final Replicas replicas = new Replicas();
 
     @TempDir
     private Path dir;
-
-    @AfterEach
-    void stopReplicas() {
-        servers.forEach(ReplicaServer::close);
-    }
 
     @Test
     void ledgerSurvivesKillLostDiskAndStateTransfer() throws Exception {
         ClusterConfig genesis = ClusterFixture.create(dir, 1);
         for (int id = 0; id < 3; id++) {
-            servers.add(ReplicaServer.fromDirectory(dir, id, new KvStateMachine()));
+            replicas.start(dir, id, new KvStateMachine());
         }
         assertThat(CommandRun.of("params", "set", "--dir", dir, "ledger=1").err())
                 .contains("replica 3 does not respond");

@@ -4,9 +4,8 @@ import static io.pbft.cli.ClusterFixture.run;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import io.pbft.cli.ClusterFixture;
 import io.pbft.cli.CommandRun;
-import io.pbft.cli.Eventually;
+import io.pbft.cli.Replicas;
 import io.pbft.cli.cluster.ClusterDirectory;
 import io.pbft.client.ClientConfig;
 import io.pbft.client.PbftClient;
@@ -19,7 +18,6 @@ import io.pbft.crypto.KeyFiles;
 import io.pbft.protocol.ClusterConfig;
 import io.pbft.replica.kv.KvStateMachine;
 import io.pbft.replica.server.ReplicaFolder;
-import io.pbft.replica.server.ReplicaServer;
 import io.pbft.replica.server.disk.BackupFile;
 import io.pbft.replica.server.files.ProofFiles;
 import io.pbft.replica.server.net.FreePorts;
@@ -33,11 +31,8 @@ import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.Map;
-import java.util.Optional;
-import java.util.TreeMap;
 import java.util.concurrent.TimeUnit;
-import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.AutoClose;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
@@ -50,19 +45,17 @@ class RecoverCommandTest {
     @TempDir
     Path temporary;
 
-    private final Map<Integer, ReplicaServer> servers = new TreeMap<>();
-
-    @AfterEach
-    void close() {
-        servers.values().forEach(ReplicaServer::close);
-    }
+    @AutoClose
+    private final Replicas replicas = new Replicas();
 
     private Path data(int id) {
         return temporary.resolve("data-" + id);
     }
 
     private void start(int id) {
-        servers.computeIfAbsent(id, unused -> ReplicaServer.fromDirectory(data(id), id, new KvStateMachine()));
+        if (!replicas.isRunning(id)) {
+            replicas.start(data(id), id, new KvStateMachine());
+        }
     }
 
     @Test
@@ -73,9 +66,9 @@ class RecoverCommandTest {
                 operator.create(new ClusterDirectory.Layout("127.0.0.1", FreePorts.reserveOn("127.0.0.1", 4), 1));
         List<Object> enable = startReplicas(operator, 4);
         run("incr", "--dir", dir, "counter");
-        ClusterFixture.awaitEra(servers.values(), 0);
+        replicas.awaitEra(0);
         giveReplicaTheFormerAdministratorKey(dir);
-        ClusterFixture.awaitEra(servers.values(), 1);
+        replicas.awaitEra(1);
         assertThat(CommandRun.of(enable.subList(0, enable.size() - 2).toArray()).err())
                 .contains("replica 3 has no recovery key");
         CommandRun frequent = CommandRun.of(enable.toArray());
@@ -96,7 +89,7 @@ class RecoverCommandTest {
         }
         String metrics = new String(
                 URI.create("http://127.0.0.1:"
-                                + servers.values().iterator().next().adminPort() + "/metrics")
+                                + replicas.get(replicas.ids().get(0)).adminPort() + "/metrics")
                         .toURL()
                         .openStream()
                         .readAllBytes(),
@@ -130,14 +123,14 @@ class RecoverCommandTest {
     void replicaCatchesUpAfterAllItsPeersRenewedTheirKeys() throws Exception {
         ClusterDirectory operator = startWithRecovery(6);
         ClusterConfig first = ClusterConfig.read(data(0).resolve("cluster.json"), new Ed25519());
-        servers.remove(0).close();
+        replicas.stop(0);
         for (int id = 1; id < 6; id++) {
             recover(id);
         }
 
         start(0);
 
-        awaitVoting(0, 6);
+        replicas.awaitVoting(0, 6);
         assertThat(new ProofFiles(ReplicaFolder.of(data(0), 0).path()).proofsAfter(0, 6))
                 .hasSize(6);
         // The administrator's file is from before recovery was enabled.
@@ -159,31 +152,24 @@ class RecoverCommandTest {
 
         recover(0);
         recover(3);
-        awaitVoting(3, 4);
-        assertThat(servers.get(3).listenAddress().getPort()).isEqualTo(port);
+        replicas.awaitVoting(3, 4);
+        assertThat(replicas.get(3).listenAddress().getPort()).isEqualTo(port);
     }
 
-    private void awaitVoting(int id, long era) {
-        Eventually.holds(
-                "replica " + id + " votes in era " + era,
-                () -> servers.get(id).status().era() == era
-                        && servers.get(id).status().state().equals("NORMAL"));
-    }
-
-    private ClusterDirectory startWithRecovery(int replicas) throws IOException {
+    private ClusterDirectory startWithRecovery(int count) throws IOException {
         ClusterDirectory operator = new ClusterDirectory(temporary.resolve("operator"));
-        operator.create(new ClusterDirectory.Layout("127.0.0.1", FreePorts.reserveOn("127.0.0.1", replicas), 1));
-        List<Object> enable = startReplicas(operator, replicas);
-        servers.keySet().forEach(id -> awaitVoting(id, 0));
+        operator.create(new ClusterDirectory.Layout("127.0.0.1", FreePorts.reserveOn("127.0.0.1", count), 1));
+        List<Object> enable = startReplicas(operator, count);
+        replicas.awaitEra(0);
         run(enable.toArray());
-        servers.keySet().forEach(id -> awaitVoting(id, 1));
+        replicas.awaitEra(1);
         return operator;
     }
 
     /** Gives each replica its own directory and agent, and returns the command that enables recovery. */
-    private List<Object> startReplicas(ClusterDirectory operator, int replicas) throws IOException {
+    private List<Object> startReplicas(ClusterDirectory operator, int count) throws IOException {
         List<Object> enable = new ArrayList<>(List.of("recover", "enable", "--dir", operator.path(), "--period", "1s"));
-        for (int id = 0; id < replicas; id++) {
+        for (int id = 0; id < count; id++) {
             Files.copy(operator.configFile(), Files.createDirectory(data(id)).resolve("cluster.json"));
             Files.move(
                     operator.replicaDirectory(id),
@@ -226,8 +212,7 @@ class RecoverCommandTest {
                 .era()
                 .base()
                 .seq();
-        Eventually.holds(
-                "the state is fetched", () -> servers.get(recovered).status().lastExecuted() >= base);
+        replicas.awaitExecuted(recovered, base);
         Path file = temporary.resolve("boundary");
         run("backup", "--dir", data(recovered), file);
         try (DataInputStream in = new DataInputStream(Files.newInputStream(file))) {
@@ -262,7 +247,7 @@ class RecoverCommandTest {
         ReplicaControl control = new ReplicaControl() {
             @Override
             public void stop() {
-                Optional.ofNullable(servers.remove(id)).ifPresent(ReplicaServer::close);
+                replicas.stopIfRunning(id);
             }
 
             @Override

@@ -2,14 +2,9 @@ package io.pbft.cli.released;
 
 import io.pbft.cli.CommandRun;
 import io.pbft.cli.Eventually;
-import io.pbft.cli.run.BuiltInServices;
-import io.pbft.crypto.Ed25519;
-import io.pbft.protocol.ClusterConfig;
+import io.pbft.cli.Replicas;
 import io.pbft.replica.server.ReplicaServer;
-import io.pbft.replica.server.ServerOptions;
 import io.pbft.replica.server.net.FreePorts;
-import io.pbft.replica.service.Services;
-import io.pbft.support.jar.ServiceFiles;
 import java.io.IOException;
 import java.net.HttpURLConnection;
 import java.net.URI;
@@ -58,7 +53,7 @@ final class OutputScenario implements AutoCloseable {
 
     private final Path temp;
     private final List<Integer> ports = FreePorts.reserveOn("127.0.0.1", REPLICAS + 1);
-    private final List<ReplicaServer> servers = new ArrayList<>();
+    private final Replicas servers = new Replicas();
     private final ObserverProcess observer = new ObserverProcess();
     private final GatewayProcess gateway = new GatewayProcess();
 
@@ -167,7 +162,7 @@ final class OutputScenario implements AutoCloseable {
                 Object[] options = Stream.concat(Stream.of("--from", ledger), words.stream())
                         .toArray();
                 observer.start(temp.resolve("observer"), ledger.resolve("genesis.json"), options);
-                long checkpoint = servers.get(0).status().stableCheckpoint();
+                long checkpoint = servers.status(0).stableCheckpoint();
                 Eventually.holds(
                         "the observer reaches the last checkpoint",
                         () -> observer.get("/status").path("replayedSeq").asLong() >= checkpoint);
@@ -192,16 +187,8 @@ final class OutputScenario implements AutoCloseable {
         ReleasedArchive.movePorts(dir, DEFAULT_PORT, ports);
         Path jars = Files.createDirectories(temp.resolve("jars"));
         for (int id = 0; id < REPLICAS; id++) {
-            servers.add(startReplica(dir, id, jars));
+            servers.startWithJars(dir, id, jars);
         }
-    }
-
-    /** Starts a replica in this process, with the services of {@code pbft replica --service JARS}. */
-    static ReplicaServer startReplica(Path dir, int id, Path jars) {
-        ClusterConfig cluster = ClusterConfig.read(dir.resolve("cluster.json"), new Ed25519());
-        Services services = BuiltInServices.of(cluster)
-                .withJars(ServiceFiles.of(List.of(jars)).store());
-        return ReplicaServer.start(cluster, id, dir.resolve("replica-" + id), services, ServerOptions.DEFAULT);
     }
 
     /** Waits until all replicas are ready, connected and equally far, so that their reports are predictable. */
@@ -216,13 +203,14 @@ final class OutputScenario implements AutoCloseable {
     }
 
     private boolean isIdle() throws IOException, InterruptedException {
-        for (ReplicaServer server : servers) {
+        for (int id : servers.ids()) {
+            ReplicaServer server = servers.get(id);
             HttpRequest ready =
                     HttpRequest.newBuilder(route(server, "/health/ready")).build();
             if (HTTP.send(ready, BodyHandlers.discarding()).statusCode() == HttpURLConnection.HTTP_UNAVAILABLE
                     || server.status().connectedReplicas().size() < REPLICAS - 1
-                    || server.status().era() != servers.get(0).status().era()
-                    || server.status().lastExecuted() != servers.get(0).status().lastExecuted()) {
+                    || server.status().era() != servers.status(0).era()
+                    || server.status().lastExecuted() != servers.status(0).lastExecuted()) {
                 return false;
             }
         }
@@ -233,7 +221,6 @@ final class OutputScenario implements AutoCloseable {
     public void close() {
         gateway.close();
         observer.close();
-        servers.forEach(ReplicaServer::close);
-        servers.clear();
+        servers.stopAll();
     }
 }

@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.pbft.cli.CommandRun;
+import io.pbft.cli.Replicas;
 import io.pbft.cli.run.BuiltInServices;
 import io.pbft.client.ClientConfig;
 import io.pbft.crypto.Bytes;
@@ -14,8 +15,6 @@ import io.pbft.etcd.api.Etcd;
 import io.pbft.etcd.api.KeyValue;
 import io.pbft.etcd.api.Kv.RangeRequest;
 import io.pbft.protocol.ClusterConfig;
-import io.pbft.replica.server.ReplicaServer;
-import io.pbft.replica.server.ServerOptions;
 import io.pbft.replica.server.net.FreePorts;
 import io.pbft.support.Exit;
 import io.pbft.support.text.Json;
@@ -38,7 +37,7 @@ import java.util.TreeMap;
 import java.util.concurrent.Executors;
 import java.util.concurrent.ScheduledExecutorService;
 import java.util.function.Consumer;
-import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.AutoClose;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
@@ -73,7 +72,8 @@ class ReleasedDataTest {
     @TempDir
     private Path temp;
 
-    private final List<ReplicaServer> servers = new ArrayList<>();
+    @AutoClose
+    private final Replicas replicas = new Replicas();
 
     /** The operator's configuration, which still describes era 0. */
     private Path firstEra;
@@ -85,11 +85,6 @@ class ReleasedDataTest {
         ReleasedArchive.unpack("/version-" + formatVersion + ".zip", temp);
         firstEra = temp.resolve("c/cluster.json");
         secondEra = temp.resolve("c/replica-4/cluster.era.json");
-    }
-
-    @AfterEach
-    void stopReplicas() {
-        servers.forEach(ReplicaServer::close);
     }
 
     @Test
@@ -121,7 +116,7 @@ class ReleasedDataTest {
         assertThat(run("config", "--dir", dir)).containsPattern("client-3 .*revoked");
 
         // With replica 0 stopped, every quorum includes the replica that joined in era 1.
-        servers.get(0).close();
+        replicas.stop(0);
         assertThat(run("incr", "--dir", dir, "visits")).isEqualTo("42");
     }
 
@@ -250,11 +245,7 @@ class ReleasedDataTest {
 
     private void start(Path dir, int... ids) {
         for (int id : ids) {
-            servers.add(ReplicaServer.fromDirectory(
-                    dir,
-                    id,
-                    BuiltInServices.of(ClusterConfig.read(dir.resolve("cluster.json"), new Ed25519())),
-                    ServerOptions.DEFAULT));
+            replicas.start(dir, id, BuiltInServices.of(ClusterConfig.read(dir.resolve("cluster.json"), new Ed25519())));
         }
     }
 }

@@ -4,16 +4,15 @@ import static io.pbft.cli.ClusterFixture.run;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.fasterxml.jackson.databind.JsonNode;
-import io.pbft.cli.ClusterFixture;
 import io.pbft.cli.CommandRun;
 import io.pbft.cli.Eventually;
+import io.pbft.cli.Replicas;
 import io.pbft.client.ClientConfig;
 import io.pbft.client.PbftClient;
 import io.pbft.client.ReadMode;
 import io.pbft.crypto.Bytes;
 import io.pbft.protocol.service.Service;
 import io.pbft.replica.server.ReplicaFolder;
-import io.pbft.replica.server.ReplicaServer;
 import io.pbft.support.text.Json;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -24,7 +23,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.stream.LongStream;
 import java.util.stream.Stream;
-import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.AutoClose;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
@@ -43,7 +42,8 @@ class ReleasedEscrowsTest {
     static final List<String> FOUNDERS = List.of("acme", "birch", "cedar", "delta");
     private static final String STAMP = "{\"id\":\"last-before-kill\",\"value\":\"zeta\"}";
 
-    private final List<ReplicaServer> replicas = new ArrayList<>();
+    @AutoClose
+    private final Replicas replicas = new Replicas();
 
     @TempDir
     private Path root;
@@ -60,11 +60,6 @@ class ReleasedEscrowsTest {
         ledger = root.resolve("acme/replica-0/ledger");
         jars = root.resolve("jars");
         acme = root.resolve("acme");
-    }
-
-    @AfterEach
-    void stop() {
-        replicas.forEach(ReplicaServer::close);
     }
 
     /** The ledger has the most reads within the work limit and the fewest beyond it, so tables must cost the same. */
@@ -110,9 +105,9 @@ class ReleasedEscrowsTest {
     void clusterKeepsItsOutcomesFinishesTheConversionAndChecksTheNextVersion() throws IOException {
         ReleasedArchive.reserveFourPorts(29_500);
         for (int id = 0; id < FOUNDERS.size(); id++) {
-            replicas.add(OutputScenario.startReplica(root.resolve(FOUNDERS.get(id)), id, jars));
+            replicas.startWithJars(root.resolve(FOUNDERS.get(id)), id, jars);
         }
-        ClusterFixture.awaitEra(replicas, 0);
+        replicas.awaitEra(0);
         try (PbftClient client = PbftClient.connect(ClientConfig.fromDirectory(acme, 0))) {
             Eventually.holds("the conversion ends", () -> conditions().equals(List.of("failed-rows", "failed-timers")));
             assertRows(client);

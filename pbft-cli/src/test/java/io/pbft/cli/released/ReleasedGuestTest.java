@@ -4,12 +4,12 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import io.pbft.cli.CommandRun;
+import io.pbft.cli.Replicas;
 import io.pbft.cli.run.BuiltInServices;
 import io.pbft.client.ClientConfig;
 import io.pbft.crypto.Ed25519;
 import io.pbft.guest.front.Forwarder;
 import io.pbft.protocol.ClusterConfig;
-import io.pbft.replica.server.ReplicaServer;
 import io.pbft.replica.server.net.FreePorts;
 import io.pbft.support.text.Json;
 import java.io.IOException;
@@ -18,9 +18,8 @@ import java.net.Socket;
 import java.nio.ByteBuffer;
 import java.nio.ByteOrder;
 import java.nio.file.Path;
-import java.util.ArrayList;
 import java.util.List;
-import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.AutoClose;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
@@ -50,7 +49,9 @@ class ReleasedGuestTest {
      */
     private record Response(long count, long prctlSum, long previousChecksum, long checksum) {}
 
-    private final List<ReplicaServer> servers = new ArrayList<>();
+    @AutoClose
+    private final Replicas replicas = new Replicas();
+
     private Path dir;
 
     @BeforeEach
@@ -58,12 +59,6 @@ class ReleasedGuestTest {
         ReleasedArchive.unpack("/guest-0.3.0.zip", temp);
         dir = temp.resolve("c");
         ReleasedArchive.movePorts(dir, FIRST_PORT, FreePorts.reserveOn("127.0.0.1", 4));
-    }
-
-    @AfterEach
-    void stopReplicas() {
-        servers.forEach(ReplicaServer::close);
-        servers.clear();
     }
 
     @Test
@@ -84,7 +79,7 @@ class ReleasedGuestTest {
         assertThat(old).isEqualTo(new Response(1, -EINVAL, 0, old.checksum()));
 
         run("upgrade", "activate", "--dir", dir, "--service", "guest=3");
-        stopReplicas();
+        replicas.stopAll();
         startReplicas();
         Response activated = request();
         assertThat(activated).isEqualTo(new Response(2, -2 * EINVAL, old.checksum(), activated.checksum()));
@@ -109,9 +104,7 @@ class ReleasedGuestTest {
 
     private void startReplicas() {
         ClusterConfig cluster = ClusterConfig.read(dir.resolve("cluster.json"), new Ed25519());
-        for (int id = 0; id < 4; id++) {
-            servers.add(ReplicaServer.fromDirectory(dir, id, BuiltInServices.of(cluster)));
-        }
+        replicas.startFour(dir, () -> BuiltInServices.of(cluster));
     }
 
     private static String run(Object... words) {

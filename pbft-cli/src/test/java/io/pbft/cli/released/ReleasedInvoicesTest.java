@@ -4,17 +4,16 @@ import static io.pbft.cli.ClusterFixture.run;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.fasterxml.jackson.databind.JsonNode;
-import io.pbft.cli.ClusterFixture;
 import io.pbft.cli.CommandRun;
 import io.pbft.cli.Eventually;
 import io.pbft.cli.PbftProcess;
+import io.pbft.cli.Replicas;
 import io.pbft.client.ClientConfig;
 import io.pbft.client.PbftClient;
 import io.pbft.client.ReadMode;
 import io.pbft.crypto.Bytes;
 import io.pbft.protocol.service.Service;
 import io.pbft.replica.server.ReplicaFolder;
-import io.pbft.replica.server.ReplicaServer;
 import io.pbft.support.text.Json;
 import java.io.IOException;
 import java.net.URI;
@@ -24,12 +23,11 @@ import java.net.http.HttpResponse.BodyHandlers;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Instant;
-import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.stream.Collectors;
 import java.util.stream.IntStream;
-import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.AutoClose;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
@@ -52,7 +50,8 @@ class ReleasedInvoicesTest {
     private static final String UNICODE_CUSTOMER = "größe #1 鍵";
     private static final String OVER_LIMIT = "exceeded its limit of 2000000 steps or 100 nested calls";
 
-    private final List<ReplicaServer> replicas = new ArrayList<>();
+    @AutoClose
+    private final Replicas replicas = new Replicas();
 
     @TempDir
     private Path root;
@@ -71,11 +70,6 @@ class ReleasedInvoicesTest {
         jars = root.resolve("jars");
         acme = root.resolve("acme");
         shop = root.resolve("shop");
-    }
-
-    @AfterEach
-    void stop() {
-        replicas.forEach(ReplicaServer::close);
     }
 
     /** The ledger has the longest loop within the work limits and the shortest beyond them, so steps must count the same. */
@@ -147,9 +141,9 @@ class ReleasedInvoicesTest {
     void clusterAndItsGatewayContinueTheirHistory() throws Exception {
         ReleasedArchive.reserveFourPorts(29_100);
         for (int id = 0; id < FOUNDERS.size(); id++) {
-            replicas.add(OutputScenario.startReplica(root.resolve(FOUNDERS.get(id)), id, jars));
+            replicas.startWithJars(root.resolve(FOUNDERS.get(id)), id, jars);
         }
-        ClusterFixture.awaitEra(replicas, 0);
+        replicas.awaitEra(0);
         assertGatewayRemembersItsKeys();
         try (PbftClient client = PbftClient.connect(ClientConfig.fromDirectory(shop, 0))) {
             assertTable(client, root, STATUSES);

@@ -5,19 +5,16 @@ import static io.pbft.cli.released.ReleasedEscrowsTest.FOUNDERS;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.fasterxml.jackson.databind.JsonNode;
-import io.pbft.cli.ClusterFixture;
 import io.pbft.cli.Eventually;
-import io.pbft.replica.server.ReplicaServer;
+import io.pbft.cli.Replicas;
 import io.pbft.support.text.Json;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.util.ArrayList;
-import java.util.List;
 import java.util.Map;
 import java.util.stream.Collectors;
 import java.util.stream.LongStream;
-import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.AutoClose;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
@@ -33,7 +30,8 @@ import org.junit.jupiter.api.io.TempDir;
  */
 @Timeout(600)
 class ReleasedOrdersTest {
-    private final List<ReplicaServer> replicas = new ArrayList<>();
+    @AutoClose
+    private final Replicas replicas = new Replicas();
 
     @TempDir
     private Path root;
@@ -48,11 +46,6 @@ class ReleasedOrdersTest {
         genesis = root.resolve("genesis.json");
         ledger = root.resolve("acme/replica-0/ledger");
         acme = root.resolve("acme");
-    }
-
-    @AfterEach
-    void stop() {
-        replicas.forEach(ReplicaServer::close);
     }
 
     /** The ledger has calls just within and just beyond the work limit, so reads and signatures must cost the same. */
@@ -79,9 +72,9 @@ class ReleasedOrdersTest {
     void clusterStartsFromKeptJarsFinishesTheBuildAndFiresItsHeldTimersInOrder() throws IOException {
         ReleasedArchive.reserveFourPorts(29_800);
         for (int id = 0; id < FOUNDERS.size(); id++) {
-            replicas.add(OutputScenario.startReplica(root.resolve(FOUNDERS.get(id)), id, root.resolve("jars")));
+            replicas.startWithJars(root.resolve(FOUNDERS.get(id)), id, root.resolve("jars"));
         }
-        ClusterFixture.awaitEra(replicas, 0);
+        replicas.awaitEra(0);
         assertRowsFromTheLargestAmountDown();
 
         Eventually.holds(

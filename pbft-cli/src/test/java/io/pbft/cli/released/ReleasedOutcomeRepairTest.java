@@ -7,13 +7,12 @@ import com.fasterxml.jackson.databind.JsonNode;
 import io.pbft.cli.CommandRun;
 import io.pbft.cli.Eventually;
 import io.pbft.cli.PbftProcess;
-import io.pbft.replica.server.ReplicaServer;
+import io.pbft.cli.Replicas;
 import io.pbft.support.text.Json;
 import java.io.IOException;
 import java.nio.file.Path;
-import java.util.ArrayList;
 import java.util.List;
-import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.AutoClose;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
@@ -32,7 +31,8 @@ import org.junit.jupiter.api.io.TempDir;
 @Tag("slow")
 @Timeout(600)
 class ReleasedOutcomeRepairTest {
-    private final List<ReplicaServer> replicas = new ArrayList<>();
+    @AutoClose
+    private final Replicas replicas = new Replicas();
 
     @TempDir
     private Path temp;
@@ -47,11 +47,6 @@ class ReleasedOutcomeRepairTest {
         root = temp.resolve("repair");
         dir = root.resolve("c");
         jars = root.resolve("jars");
-    }
-
-    @AfterEach
-    void stop() {
-        replicas.forEach(ReplicaServer::close);
     }
 
     @Test
@@ -69,7 +64,7 @@ class ReleasedOutcomeRepairTest {
         ReleasedArchive.reserveFourPorts(29_600);
         run("repair", "apply", "--dir", dir, "--id", 3, root.resolve("second.repair"), root.resolve("second.approval"));
         for (int id = 1; id < 4; id++) {
-            replicas.add(OutputScenario.startReplica(dir, id, jars));
+            replicas.startWithJars(dir, id, jars);
         }
 
         assertThat(run("get", "--dir", dir, "--timeout", PbftProcess.TIMEOUT_SECONDS, "acknowledged"))

@@ -6,13 +6,11 @@ import static org.assertj.core.api.Assertions.assertThat;
 import com.fasterxml.jackson.databind.JsonNode;
 import io.pbft.cli.Eventually;
 import io.pbft.cli.PbftProcess;
-import io.pbft.replica.server.ReplicaServer;
+import io.pbft.cli.Replicas;
 import io.pbft.support.text.Json;
 import java.io.IOException;
 import java.nio.file.Path;
-import java.util.ArrayList;
-import java.util.List;
-import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.AutoClose;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
@@ -29,7 +27,8 @@ import org.junit.jupiter.api.io.TempDir;
  */
 @Timeout(600)
 class ReleasedRepairTest {
-    private final List<ReplicaServer> replicas = new ArrayList<>();
+    @AutoClose
+    private final Replicas replicas = new Replicas();
 
     @TempDir
     private Path root;
@@ -42,11 +41,6 @@ class ReleasedRepairTest {
         ReleasedArchive.unpack("/repair-0.6.0.zip", root);
         dir = root.resolve("c");
         jars = root.resolve("jars");
-    }
-
-    @AfterEach
-    void stop() {
-        replicas.forEach(ReplicaServer::close);
     }
 
     @Test
@@ -66,7 +60,7 @@ class ReleasedRepairTest {
         ReleasedArchive.reserveFourPorts(29_200);
         run("repair", "apply", "--dir", dir, "--id", 3, root.resolve("second.repair"), root.resolve("second.approval"));
         for (int id = 1; id < 4; id++) {
-            replicas.add(OutputScenario.startReplica(dir, id, jars));
+            replicas.startWithJars(dir, id, jars);
         }
 
         assertThat(run("get", "--dir", dir, "--timeout", PbftProcess.TIMEOUT_SECONDS, "acknowledged"))

@@ -3,17 +3,14 @@ package io.pbft.cli.released;
 import static io.pbft.cli.ClusterFixture.run;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.pbft.cli.ClusterFixture;
 import io.pbft.cli.CommandRun;
 import io.pbft.cli.Eventually;
-import io.pbft.replica.server.ReplicaServer;
+import io.pbft.cli.Replicas;
 import io.pbft.support.text.Json;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.util.ArrayList;
-import java.util.List;
-import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.AutoClose;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
@@ -33,7 +30,8 @@ import org.junit.jupiter.api.io.TempDir;
 class ReleasedTicketsTest {
     private static final String STATE_ROOT = "f215cc6b5e4432ca7350f4e782832751c7f344081a9285b057308256ac9f8edd";
 
-    private final List<ReplicaServer> replicas = new ArrayList<>();
+    @AutoClose
+    private final Replicas replicas = new Replicas();
 
     @TempDir
     private Path root;
@@ -48,11 +46,6 @@ class ReleasedTicketsTest {
         dir = root.resolve("c");
         jars = root.resolve("jars");
         genesis = dir.resolve("replica-0/cluster.first.json");
-    }
-
-    @AfterEach
-    void stop() {
-        replicas.forEach(ReplicaServer::close);
     }
 
     @Test
@@ -81,9 +74,9 @@ class ReleasedTicketsTest {
     void clusterCorrectsTheIndexAndItsObserverFollows() throws IOException {
         ReleasedArchive.reserveFourPorts(29_900);
         for (int id = 0; id < 4; id++) {
-            replicas.add(OutputScenario.startReplica(dir, id, jars));
+            replicas.startWithJars(dir, id, jars);
         }
-        ClusterFixture.awaitEra(replicas, 0);
+        replicas.awaitEra(0);
         assertThat(run("get", "--dir", dir, "--client=0", "--timeout=120", "last-before-kill"))
                 .isEqualTo("theta");
         Eventually.holds(

@@ -4,9 +4,9 @@ import static io.pbft.cli.ClusterFixture.run;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import io.pbft.cli.ClusterFixture;
 import io.pbft.cli.CommandRun;
 import io.pbft.cli.Eventually;
+import io.pbft.cli.Replicas;
 import io.pbft.client.ClientConfig;
 import io.pbft.client.PbftClient;
 import io.pbft.client.admin.AdminClient;
@@ -22,7 +22,6 @@ import io.pbft.replica.kv.KvStateMachine;
 import io.pbft.replica.legacy.NewApi;
 import io.pbft.replica.server.NewCluster;
 import io.pbft.replica.server.ReplicaFolder;
-import io.pbft.replica.server.ReplicaServer;
 import io.pbft.replica.service.JarStore;
 import io.pbft.replica.service.PinnedJar;
 import io.pbft.replica.service.Services;
@@ -41,7 +40,7 @@ import java.util.jar.JarFile;
 import java.util.regex.Pattern;
 import java.util.spi.ToolProvider;
 import java.util.stream.Stream;
-import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.AutoClose;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
@@ -59,7 +58,9 @@ class ChangeServiceGuideTest {
     private static final String IMPORTS = "import io.pbft.protocol.service.*; import io.pbft.replica.service.*;"
             + " import io.pbft.replica.table.*; import java.time.*;";
 
-    private final List<ReplicaServer> servers = new ArrayList<>();
+    @AutoClose
+    private final Replicas replicas = new Replicas();
+
     private final List<String> sources = new ArrayList<>();
 
     @TempDir
@@ -93,12 +94,6 @@ class ChangeServiceGuideTest {
         return result;
     }
 
-    @AfterEach
-    void stop() {
-        servers.forEach(ReplicaServer::close);
-        servers.clear();
-    }
-
     @Test
     void serviceOfRelease060KeepsItsDataThroughFourVersions() throws IOException {
         createClusterAtLevel4();
@@ -123,7 +118,7 @@ class ChangeServiceGuideTest {
             run("service", "activate", "--dir", dir, second);
             assertThat(escrows.query(new Get("a"))).isEqualTo(new Escrow(500, Optional.empty()));
 
-            stop();
+            replicas.stopAll();
             start();
             String unconverted = sources.get(2).replaceAll("\\.withRowVersion.*\n.*", ";");
             assertRefused(3, unconverted, "table escrows, because Escrow.currency is new and not optional");
@@ -155,7 +150,7 @@ class ChangeServiceGuideTest {
         Files.move(build(2, sources.get(1), CURRENT), file, StandardCopyOption.REPLACE_EXISTING);
         run("service", "activate", "--dir", dir, file);
         run("backup", "--dir", dir, "--id", 0, jars.resolve("forces-a-checkpoint"));
-        stop();
+        replicas.stopAll();
         Files.delete(file);
 
         ReplicaFolder replica = ReplicaFolder.of(dir, 0);
@@ -169,7 +164,7 @@ class ChangeServiceGuideTest {
                 TypedOperations.encode(new Hold("a", 1, Instant.EPOCH)).toUtf8());
         Eventually.holds(
                 "the ledger has a head", () -> Files.exists(replica.ledger().resolve("head")));
-        stop();
+        replicas.stopAll();
         run(
                 "ledger",
                 "replay",
@@ -213,11 +208,8 @@ class ChangeServiceGuideTest {
     }
 
     private void start() {
-        for (int replica = 0; replica < 4; replica++) {
-            servers.add(ReplicaServer.fromDirectory(
-                    dir, replica, Services.of(new KvStateMachine()).withJars(JarStore.of(jars))));
-        }
-        ClusterFixture.awaitEra(servers, 0);
+        replicas.startFour(dir, () -> Services.of(new KvStateMachine()).withJars(JarStore.of(jars)));
+        replicas.awaitEra(0);
     }
 
     private Path build(int version, String source, String classPath) throws IOException {

@@ -3,6 +3,7 @@ package io.pbft.cli.service;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.pbft.cli.Replicas;
 import io.pbft.client.ClientConfig;
 import io.pbft.client.PbftClient;
 import io.pbft.client.ReadMode;
@@ -13,13 +14,11 @@ import io.pbft.protocol.kv.KvResult;
 import io.pbft.protocol.service.Service;
 import io.pbft.replica.kv.KvStateMachine;
 import io.pbft.replica.server.NewCluster;
-import io.pbft.replica.server.ReplicaServer;
 import io.pbft.replica.service.JarStore;
 import io.pbft.replica.service.PinnedJar;
 import io.pbft.replica.service.Services;
 import java.io.IOException;
 import java.nio.file.Path;
-import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
 import org.junit.jupiter.api.AfterAll;
@@ -34,7 +33,7 @@ class ClientApiTest {
     @TempDir
     private static Path temp;
 
-    private static final List<ReplicaServer> REPLICAS = new ArrayList<>();
+    private static final Replicas REPLICAS = new Replicas();
     private static PinnedJar jar;
     private static PbftClient client;
 
@@ -42,17 +41,14 @@ class ClientApiTest {
     static void start(@TempDir Path jars) throws IOException {
         jar = PinnedJar.read(TestJars.pinned(jars, 1, "one"));
         NewCluster.local(4).in(temp);
-        for (int id = 0; id < 4; id++) {
-            REPLICAS.add(ReplicaServer.fromDirectory(
-                    temp, id, Services.of(new KvStateMachine()).withJars(JarStore.of(jars))));
-        }
+        REPLICAS.startFour(temp, () -> Services.of(new KvStateMachine()).withJars(JarStore.of(jars)));
         client = PbftClient.connect(ClientConfig.fromDirectory(temp, 0));
     }
 
     @AfterAll
     static void stop() {
         client.close();
-        REPLICAS.forEach(ReplicaServer::close);
+        REPLICAS.stopAll();
     }
 
     @Test

@@ -7,6 +7,7 @@ import io.pbft.cli.ClusterFixture;
 import io.pbft.cli.CommandRun;
 import io.pbft.cli.Eventually;
 import io.pbft.cli.PbftProcess;
+import io.pbft.cli.Replicas;
 import io.pbft.cli.cluster.ClusterDirectory;
 import io.pbft.cli.cluster.LocalAdminClient;
 import io.pbft.cli.run.BuiltInServices;
@@ -18,7 +19,6 @@ import io.pbft.protocol.service.Service;
 import io.pbft.replica.core.Concern;
 import io.pbft.replica.server.NewCluster;
 import io.pbft.replica.server.ReplicaFolder;
-import io.pbft.replica.server.ReplicaServer;
 import io.pbft.replica.server.admin.AdminEndpoint;
 import io.pbft.support.jar.ServiceFiles;
 import io.pbft.support.text.Json;
@@ -29,7 +29,7 @@ import java.util.ArrayList;
 import java.util.Collections;
 import java.util.List;
 import java.util.function.Supplier;
-import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.AutoClose;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
@@ -39,16 +39,11 @@ import org.junit.jupiter.api.io.TempDir;
 @Tag("slow")
 @Timeout(PbftProcess.TIMEOUT_SECONDS)
 class DivergedJarTest {
-    private final List<ReplicaServer> replicas = new ArrayList<>();
+    @AutoClose
+    private final Replicas replicas = new Replicas();
 
     @TempDir
     private Path temp;
-
-    @AfterEach
-    void stop() {
-        replicas.forEach(ReplicaServer::close);
-        replicas.clear();
-    }
 
     @Test
     void doctorNamesTheOperationAndTheKeyOnlyToAnOperator() throws Exception {
@@ -76,7 +71,7 @@ class DivergedJarTest {
         ClusterFixture.run("repair", "prepare", "--dir", dir, repair);
         Path approval = Files.writeString(
                 temp.resolve("approval"), ClusterFixture.run("proposal", "approve", "--dir", dir, repair));
-        stop();
+        replicas.stopAll();
         for (int id = 0; id < 3; id++) {
             ClusterFixture.run("repair", "apply", "--dir", dir, "--id", id, repair, approval);
         }
@@ -92,10 +87,9 @@ class DivergedJarTest {
     private void awaitHeldReplies() {
         Eventually.holds(
                 "all replicas hold their replies",
-                () -> replicas.stream()
-                        .map(replica -> replica.status().concerns().stream()
-                                .map(Concern::kind)
-                                .toList())
+                () -> replicas.statuses().stream()
+                        .map(status ->
+                                status.concerns().stream().map(Concern::kind).toList())
                         .allMatch(kinds -> kinds.contains(Concern.Kind.REPLIES_HELD)
                                 && Collections.frequency(kinds, Concern.Kind.STATE_DIFFERS) == 3));
     }
@@ -121,7 +115,7 @@ class DivergedJarTest {
         }
         assertThat(CommandRun.of("doctor", "--dir", dir).out())
                 .contains("STATES_DIFFER", "replica 3 has its own state", "is unavailable", "do not stop or restart");
-        stop();
+        replicas.stopAll();
 
         List<Integer> ids = new ArrayList<>(List.of(0, 1));
         JsonNode key = onlyDifference(
@@ -157,10 +151,7 @@ class DivergedJarTest {
 
     private void start(Path dir, List<Path> jars) {
         ClusterConfig cluster = new ClusterDirectory(dir).readNewestConfig();
-        for (int id = 0; id < 4; id++) {
-            replicas.add(
-                    ReplicaServer.fromDirectory(dir, id, ServiceFiles.of(jars).forReplay(BuiltInServices.of(cluster))));
-        }
+        replicas.startFour(dir, () -> ServiceFiles.of(jars).forReplay(BuiltInServices.of(cluster)));
     }
 
     private static long call(PbftClient client, String operation) {

@@ -4,7 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.pbft.cli.ClusterFixture;
 import io.pbft.cli.CommandRun;
-import io.pbft.cli.Eventually;
+import io.pbft.cli.Replicas;
 import io.pbft.cli.cluster.ClusterDirectory;
 import io.pbft.cli.run.BuiltInServices;
 import io.pbft.client.ClientConfig;
@@ -15,15 +15,13 @@ import io.pbft.protocol.ClusterConfig;
 import io.pbft.protocol.membership.ClusterIds;
 import io.pbft.protocol.service.Service;
 import io.pbft.replica.server.NewCluster;
-import io.pbft.replica.server.ReplicaServer;
+import io.pbft.replica.server.ReplicaStatus;
 import io.pbft.replica.service.JarStore;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.util.ArrayList;
-import java.util.List;
 import java.util.stream.Stream;
-import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.AutoClose;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
@@ -39,15 +37,11 @@ class EnvironmentUpgradeTest {
         "static long unused() { return System.nanoTime(); }"
     };
 
-    private final List<ReplicaServer> replicas = new ArrayList<>();
+    @AutoClose
+    private final Replicas replicas = new Replicas();
 
     @TempDir
     private Path temp;
-
-    @AfterEach
-    void stop() {
-        replicas.forEach(ReplicaServer::close);
-    }
 
     private void startAtLevel5(Path dir) throws IOException {
         Digest id = NewCluster.local(4).in(dir).clusterId();
@@ -62,20 +56,15 @@ class EnvironmentUpgradeTest {
             }
         }
         ClusterConfig config = new ClusterDirectory(dir).readNewestConfig();
-        for (int replica = 0; replica < 4; replica++) {
-            replicas.add(ReplicaServer.fromDirectory(
-                    dir, replica, BuiltInServices.of(config).withJars(JarStore.of(temp))));
-        }
+        replicas.startFour(dir, () -> BuiltInServices.of(config).withJars(JarStore.of(temp)));
     }
 
     private CommandRun tryOnNewBackup(Path dir, Path jar, String name) {
-        long seq = replicas.stream()
-                .mapToLong(it -> it.status().lastExecuted())
+        long seq = replicas.statuses().stream()
+                .mapToLong(ReplicaStatus::lastExecuted)
                 .max()
                 .orElseThrow();
-        Eventually.holds(
-                "all replicas have caught up",
-                () -> replicas.stream().allMatch(it -> it.status().lastExecuted() >= seq));
+        replicas.awaitAll("all replicas have caught up", status -> status.lastExecuted() >= seq);
         ClusterFixture.run("backup", "--dir", dir, temp.resolve(name));
         return CommandRun.of(
                 "service",

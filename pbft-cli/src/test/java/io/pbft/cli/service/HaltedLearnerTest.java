@@ -6,18 +6,17 @@ import io.pbft.cli.ClusterFixture;
 import io.pbft.cli.CommandRun;
 import io.pbft.cli.Eventually;
 import io.pbft.cli.PbftProcess;
+import io.pbft.cli.Replicas;
 import io.pbft.cli.run.BuiltInServices;
 import io.pbft.protocol.ClusterConfig;
 import io.pbft.replica.server.NewCluster;
-import io.pbft.replica.server.ReplicaServer;
 import io.pbft.replica.server.net.FreePorts;
 import io.pbft.support.Exit;
 import io.pbft.support.jar.ServiceFiles;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.util.ArrayList;
 import java.util.List;
-import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.AutoClose;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
@@ -26,16 +25,11 @@ import org.junit.jupiter.api.io.TempDir;
 @Tag("slow")
 @Timeout(PbftProcess.TIMEOUT_SECONDS)
 class HaltedLearnerTest {
-    private final List<ReplicaServer> replicas = new ArrayList<>();
-
-    @AfterEach
-    void stop() {
-        replicas.forEach(ReplicaServer::close);
-    }
+    @AutoClose
+    private final Replicas replicas = new Replicas();
 
     private void start(Path dir, ClusterConfig cluster, int id, Path jars) {
-        replicas.add(ReplicaServer.fromDirectory(
-                dir, id, ServiceFiles.of(List.of(jars)).forReplay(BuiltInServices.of(cluster))));
+        replicas.start(dir, id, ServiceFiles.of(List.of(jars)).forReplay(BuiltInServices.of(cluster)));
     }
 
     @Test
@@ -46,7 +40,7 @@ class HaltedLearnerTest {
         for (int id = 0; id < 4; id++) {
             start(dir, cluster, id, jar);
         }
-        ClusterFixture.awaitEra(replicas, 0);
+        replicas.awaitEra(0);
         ClusterFixture.run("service", "activate", "--dir", dir, jar);
         ClusterFixture.run(
                 "member",

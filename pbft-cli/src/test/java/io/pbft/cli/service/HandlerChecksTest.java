@@ -4,7 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import io.pbft.cli.CommandRun;
-import io.pbft.cli.Eventually;
+import io.pbft.cli.Replicas;
 import io.pbft.cli.run.BuiltInServices;
 import io.pbft.client.ClientConfig;
 import io.pbft.client.PbftClient;
@@ -13,15 +13,12 @@ import io.pbft.protocol.ClusterConfig;
 import io.pbft.protocol.service.Service;
 import io.pbft.protocol.service.TypedOperations;
 import io.pbft.replica.server.NewCluster;
-import io.pbft.replica.server.ReplicaServer;
 import io.pbft.replica.service.JarStore;
 import io.pbft.replica.service.PinnedJar;
 import io.pbft.simulator.junit.SimulatedCluster;
 import io.pbft.support.text.Json;
 import java.io.IOException;
 import java.nio.file.Path;
-import java.util.ArrayList;
-import java.util.List;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
@@ -90,12 +87,9 @@ class HandlerChecksTest {
         Path dir = temp.resolve("cluster");
         Path first = jar(FillingService.class, 1);
         ClusterConfig config = NewCluster.local(4).in(dir);
-        List<ReplicaServer> replicas = new ArrayList<>();
-        try (PbftClient client = PbftClient.connect(ClientConfig.fromDirectory(dir, 0))) {
-            for (int id = 0; id < 4; id++) {
-                replicas.add(ReplicaServer.fromDirectory(
-                        dir, id, BuiltInServices.of(config).withJars(JarStore.of(first))));
-            }
+        try (Replicas replicas = new Replicas();
+                PbftClient client = PbftClient.connect(ClientConfig.fromDirectory(dir, 0))) {
+            replicas.startFour(dir, () -> BuiltInServices.of(config).withJars(JarStore.of(first)));
             run(0, "service", "activate", "--dir", dir, first, "--json");
             for (int from = 0; from <= ROWS; from += 500) {
                 if (from == ROWS) {
@@ -104,13 +98,9 @@ class HandlerChecksTest {
                 Bytes fill = TypedOperations.encode(new FillingService.Fill(from, from + 500));
                 long seq = PbftClient.await(client.submit(Service.prefix("app").concat(fill)))
                         .seq();
-                Eventually.holds(
-                        "all replicas have the rows",
-                        () -> replicas.stream().allMatch(it -> it.status().lastExecuted() >= seq));
+                replicas.awaitAll("all replicas have the rows", status -> status.lastExecuted() >= seq);
             }
             run(0, "backup", "--dir", dir, temp.resolve("bad"), "--json");
-        } finally {
-            replicas.forEach(ReplicaServer::close);
         }
         JsonNode service = attempt(0, ConvertingService.class, "good").at("/services/0");
         assertThat(service.path("rowsAndTimers").asInt()).isEqualTo(ROWS + 1);
@@ -129,19 +119,13 @@ class HandlerChecksTest {
         Path dir = temp.resolve("cluster");
         Path first = jar(ExpiringService.class, 1);
         ClusterConfig config = NewCluster.local(4).in(dir);
-        List<ReplicaServer> replicas = new ArrayList<>();
-        try {
-            for (int id = 0; id < 4; id++) {
-                replicas.add(ReplicaServer.fromDirectory(
-                        dir, id, BuiltInServices.of(config).withJars(JarStore.of(first))));
-            }
+        try (Replicas replicas = new Replicas()) {
+            replicas.startFour(dir, () -> BuiltInServices.of(config).withJars(JarStore.of(first)));
             run(0, "service", "activate", "--dir", dir, first, "--json");
             String hold =
                     TypedOperations.encode(new ExpiringService.Hold(500, 0)).toUtf8();
             run(0, "call", "--dir", dir, "--service=app", hold, "--json");
             run(0, "backup", "--dir", dir, temp.resolve("backup"), "--json");
-        } finally {
-            replicas.forEach(ReplicaServer::close);
         }
 
         JsonNode report = attempt(1, ExpiringService.class, "backup");

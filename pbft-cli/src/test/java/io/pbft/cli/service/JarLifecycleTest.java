@@ -10,6 +10,7 @@ import ch.qos.logback.core.read.ListAppender;
 import com.fasterxml.jackson.databind.JsonNode;
 import io.pbft.cli.CommandRun;
 import io.pbft.cli.Eventually;
+import io.pbft.cli.Replicas;
 import io.pbft.cli.run.BuiltInServices;
 import io.pbft.client.ClientConfig;
 import io.pbft.client.OperationFailedException;
@@ -29,6 +30,7 @@ import io.pbft.replica.ledger.location.LedgerLocation;
 import io.pbft.replica.server.NewCluster;
 import io.pbft.replica.server.ReplicaFolder;
 import io.pbft.replica.server.ReplicaServer;
+import io.pbft.replica.server.ReplicaStatus;
 import io.pbft.replica.server.ServerOptions;
 import io.pbft.replica.server.net.FreePorts;
 import io.pbft.support.Exit;
@@ -44,7 +46,6 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
-import java.util.TreeMap;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
@@ -64,7 +65,7 @@ import picocli.CommandLine;
 class JarLifecycleTest {
     private static final List<String> ORGANIZATIONS = List.of("a", "b", "c", "d");
 
-    private final Map<Integer, ReplicaServer> running = new TreeMap<>();
+    private final Replicas replicas = new Replicas();
     private final List<Throwable> halts = new CopyOnWriteArrayList<>();
 
     @TempDir
@@ -76,7 +77,7 @@ class JarLifecycleTest {
 
     @AfterEach
     void stopReplicas() {
-        running.values().forEach(ReplicaServer::close);
+        replicas.stopAll();
         assertThat(halts).isEmpty();
     }
 
@@ -135,7 +136,7 @@ class JarLifecycleTest {
         TestJars.pinned(jars(3), 2, "two");
         awaitCaughtUp(3);
         certify(a);
-        running.remove(2).close();
+        replicas.stop(2);
         assertThat(call()).isEqualTo("two");
         assertReviewWarnsOfAnOmittedOptOut(a);
         assertThat(submit(propose("service", "retire", "echo")).exit()).isZero();
@@ -181,7 +182,7 @@ class JarLifecycleTest {
             start(dir, id, jars(0));
             assertThat(call()).isEqualTo("three");
             awaitCaughtUp(id);
-            assertThat(running.get(id).status().otherConfigurations()).isEmpty();
+            assertThat(replicas.status(id).otherConfigurations()).isEmpty();
         }
 
         certify(dir);
@@ -203,7 +204,7 @@ class JarLifecycleTest {
         run("service", "activate", "--dir", dir, first);
         assertThat(List.of(call(), call())).containsOnly("open");
         certify(dir);
-        URI metrics = URI.create("http://127.0.0.1:" + running.get(0).adminPort() + "/metrics");
+        URI metrics = URI.create("http://127.0.0.1:" + replicas.get(0).adminPort() + "/metrics");
         try (InputStream body = metrics.toURL().openConnection(Proxy.NO_PROXY).getInputStream()) {
             assertThat(new String(body.readAllBytes(), StandardCharsets.UTF_8))
                     .contains("pbft_service_operations_total{kind=\"operation\",service=\"echo\"} 2.0")
@@ -236,30 +237,26 @@ class JarLifecycleTest {
         found(first, !isLost);
         Eventually.holds(
                 "all replicas report that they cannot run the jar",
-                () -> running.values().stream()
-                        .noneMatch(
-                                each -> each.status().services().missingJars().isEmpty()));
+                () -> replicas.statuses().stream()
+                        .noneMatch(status -> status.services().missingJars().isEmpty()));
         for (int id = 0; id < 4; id++) {
             TestJars.pinned(jars(id), 2, "two");
         }
         Path second = jars(0).resolve("echo-2.jar");
         assertThat(submit(propose("service", "activate", second)).err()).contains("retire the service first");
         assertThat(submit(propose("service", "retire", "echo")).exit()).isZero();
-        Eventually.holds(
+        replicas.awaitAll(
                 "all replicas have retired the service",
-                () -> running.values().stream()
-                        .allMatch(each -> each.status().services().missingJars().isEmpty()));
+                status -> status.services().missingJars().isEmpty());
         assertThat(submit(propose("service", "activate", second)).exit()).isZero();
         assertThat(call()).isEqualTo("two");
     }
 
     private void awaitConditions(int count) {
-        Eventually.holds(
+        replicas.awaitAll(
                 "all replicas report " + count + " conditions",
-                () -> running.values().stream()
-                        .map(ReplicaServer::status)
-                        .allMatch(status -> status.state().equals("NORMAL")
-                                && status.services().conditions().size() == count));
+                status -> status.state().equals("NORMAL")
+                        && status.services().conditions().size() == count);
     }
 
     @Test
@@ -282,8 +279,7 @@ class JarLifecycleTest {
 
         assertLearnerWaitsFor(first, dir);
 
-        running.values().forEach(ReplicaServer::close);
-        running.clear();
+        replicas.stopAll();
         Path restored = temp.resolve("restored");
         List<Object> restore = new ArrayList<>(List.of("restore", "--dir", restored, backup));
         FreePorts.reserveOn("127.0.0.1", 4).forEach(port -> restore.add("--replica=127.0.0.1:" + port));
@@ -303,7 +299,7 @@ class JarLifecycleTest {
         start(restored, 3, ServerOptions.DEFAULT.withRejoin(true), jars(3));
         Eventually.holds(
                 "replica 3 executes",
-                () -> call().equals("one") && running.get(3).status().halted() != null);
+                () -> call().equals("one") && replicas.status(3).halted() != null);
         awaitHalt(3, first);
         assertThat(run("status", "--dir", restored)).contains("lacks the jar with version 1 of the service echo");
         TestJars.pinned(jars(0), 2, "two");
@@ -350,18 +346,17 @@ class JarLifecycleTest {
             start(dir, id, jars(0));
         }
         run("service", "activate", "--dir", dir, jar, "--strict", "--max-depth", 900);
-        Eventually.holds(
+        replicas.awaitAll(
                 "all replicas report the jar",
-                () -> running.values().stream()
-                        .allMatch(replica -> replica.status().services().active().stream()
-                                .anyMatch(service -> service.name().equals("echo"))));
+                status -> status.services().active().stream()
+                        .anyMatch(service -> service.name().equals("echo")));
         Path next = TestJars.pinned(jars(0), 2, "two");
         assertThat(CommandRun.of("service", "activate", "--dir", dir, next, "--strict")
                         .err())
                 .contains("pass --max-depth 900", "Nothing was changed");
         String pinned = CommandRun.of("upgrade", "activate", "--dir", dir, "--service", "echo=2")
                 .err();
-        running.remove(3).close();
+        replicas.stop(3);
         String unreachable = CommandRun.of("upgrade", "activate", "--dir", dir, "--service", "guest=3")
                 .err();
 
@@ -412,11 +407,11 @@ class JarLifecycleTest {
     void twoReplicasCannotShareTheJarsThatTheyHaveLoaded() {
         Path dir = createCluster();
         StateMachine shared = new ServiceOptions().load(BuiltInServices.of(client.cluster()));
-        running.put(0, ReplicaServer.fromDirectory(dir, 0, shared));
+        replicas.start(dir, 0, shared);
         assertThatThrownBy(() -> ReplicaServer.fromDirectory(dir, 1, shared))
                 .hasMessageContaining("once for each replica");
-        running.remove(0).close();
-        running.put(1, ReplicaServer.fromDirectory(dir, 1, shared));
+        replicas.stop(0);
+        replicas.start(dir, 1, shared);
     }
 
     private Path createCluster() {
@@ -459,11 +454,7 @@ class JarLifecycleTest {
             }
             start(dir, id, jars(id));
         }
-        for (ReplicaServer replica : running.values()) {
-            Eventually.holds(
-                    "the replica is connected to all of its peers",
-                    () -> replica.status().connectedReplicas().size() == 3);
-        }
+        replicas.awaitConnected();
         Bytes secret = Digest.of(Bytes.utf8("client")).toBytes();
         assertThat(submit(propose(
                                 "client",
@@ -513,12 +504,10 @@ class JarLifecycleTest {
     }
 
     private void start(Path dir, int id, ServerOptions options, Path... services) {
-        if (running.containsKey(id)) {
-            running.remove(id).close();
-        }
+        replicas.stopIfRunning(id);
         StateMachine machine = CommandLine.populateCommand(new ServiceOptions(), serviceOptions(services))
                 .load(BuiltInServices.of(config(dir)));
-        running.put(id, ReplicaServer.fromDirectory(dir, id, machine, options.withOnHalt(halts::add)));
+        replicas.start(dir, id, machine, options.withOnHalt(halts::add));
     }
 
     private static String[] serviceOptions(Path... services) {
@@ -536,34 +525,29 @@ class JarLifecycleTest {
     }
 
     private void awaitHalt(int id, Path jar) throws IOException {
-        Eventually.holds(
-                "replica " + id + " halts", () -> running.get(id).status().halted() != null);
-        assertThat(running.get(id).status().halted()).contains(TestJars.sha256(jar), jars(id) + ". Obtain that jar");
+        Eventually.holds("replica " + id + " halts", () -> replicas.status(id).halted() != null);
+        assertThat(replicas.status(id).halted()).contains(TestJars.sha256(jar), jars(id) + ". Obtain that jar");
     }
 
     private void awaitCaughtUp(int id) {
-        long executed = running.values().stream()
-                .mapToLong(replica -> replica.status().lastExecuted())
+        long executed = replicas.statuses().stream()
+                .mapToLong(ReplicaStatus::lastExecuted)
                 .max()
                 .orElseThrow();
         Eventually.holds(
                 "replica " + id + " catches up",
-                () -> running.get(id).status().state().equals("NORMAL")
-                        && running.get(id).status().lastExecuted() >= executed);
+                () -> replicas.status(id).state().equals("NORMAL")
+                        && replicas.status(id).lastExecuted() >= executed);
     }
 
     /** Takes a backup, and waits until all replicas have its checkpoint and replica 0 has certified its ledger. */
     private Path certify(Path dir) {
-        ReplicaServer source = running.get(0);
-        Eventually.holds("replica 0 executes", () -> source.status().lastExecuted() >= lastCallSeq);
+        replicas.awaitExecuted(0, lastCallSeq);
         Path backup = temp.resolve("file-" + files++);
         long seq = Json.parse(run("backup", "--dir", dir, "--id", 0, backup, "--json"))
                 .required("seq")
                 .asLong();
-        Eventually.holds(
-                "the checkpoint is stable",
-                () -> running.values().stream()
-                        .allMatch(replica -> replica.status().stableCheckpoint() >= seq));
+        replicas.awaitAll("the checkpoint is stable", status -> status.stableCheckpoint() >= seq);
         LedgerReader ledger = new LedgerReader(
                 LedgerLocation.open(dir.resolve("replica-0/ledger").toString()));
         Eventually.holds("the ledger has its head", () -> ledger.head().join().seq() >= seq);

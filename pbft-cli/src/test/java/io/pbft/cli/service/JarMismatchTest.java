@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.pbft.cli.CommandRun;
 import io.pbft.cli.Eventually;
+import io.pbft.cli.Replicas;
 import io.pbft.client.ClientConfig;
 import io.pbft.client.PbftClient;
 import io.pbft.client.Reply;
@@ -13,17 +14,14 @@ import io.pbft.protocol.ConfigException;
 import io.pbft.replica.StateMachine;
 import io.pbft.replica.kv.KvStateMachine;
 import io.pbft.replica.server.NewCluster;
-import io.pbft.replica.server.ReplicaServer;
 import io.pbft.replica.server.ServerOptions;
 import io.pbft.replica.service.Services;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
-import java.util.Map;
-import java.util.TreeMap;
 import java.util.concurrent.CompletableFuture;
-import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.AutoClose;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
@@ -36,7 +34,8 @@ import picocli.CommandLine;
 class JarMismatchTest {
     private static final String ALLOW = "--allow-service-change";
 
-    private final Map<Integer, ReplicaServer> running = new TreeMap<>();
+    @AutoClose
+    private final Replicas replicas = new Replicas();
 
     @TempDir
     private Path dir;
@@ -57,11 +56,6 @@ class JarMismatchTest {
         patched = "--service=" + TestJars.of(dir, TestJars.Patched.class);
         both = "--service=" + TestJars.of(dir, TestJars.Both.class);
         second = "--service=" + TestJars.of(dir, TestJars.Second.class);
-    }
-
-    @AfterEach
-    void stopReplicas() {
-        running.values().forEach(ReplicaServer::close);
     }
 
     @Test
@@ -95,7 +89,7 @@ class JarMismatchTest {
         // On an empty state, this jar would start at version 2 while the peers run version 1.
         assertHalts(List.of(second, ALLOW), "this replica has echo [2]");
         start(3, both, ALLOW);
-        running.remove(2).close();
+        replicas.stop(2);
         assertThat(call()).isEqualTo("one");
     }
 
@@ -105,7 +99,7 @@ class JarMismatchTest {
         start(1, first);
         start(2, patched);
         assertThat(halted.join()).hasMessageContainingAll("this replica has echo [1]", "replica 0 has echo [1]");
-        assertThat(running.get(0).status().halted()).isNull();
+        assertThat(replicas.status(0).halted()).isNull();
         start(2, first, ALLOW);
         assertThat(call()).isEqualTo("one");
     }
@@ -124,15 +118,14 @@ class JarMismatchTest {
             admin.activateService("echo", 2);
         }
         assertThat(call()).isEqualTo("two");
-        ReplicaServer source = running.get(1);
-        Eventually.holds("replica 1 executes", () -> source.status().lastExecuted() >= lastCallSeq);
+        replicas.awaitExecuted(1, lastCallSeq);
         // A backup makes the replicas take a checkpoint.
         CommandRun backup = CommandRun.of("backup", "--dir", dir, "--id", 1, dir.resolve("backup"));
         assertThat(backup.exit()).as(backup.err()).isZero();
 
         assertThatThrownBy(() -> start(1, first, ALLOW)).hasMessageContainingAll("version 2", "has only [1]");
         start(1, second);
-        running.remove(2).close();
+        replicas.stop(2);
         assertThat(call()).isEqualTo("two");
     }
 
@@ -157,7 +150,7 @@ class JarMismatchTest {
             start(id, second);
         }
         assertThat(call()).isEqualTo("two");
-        assertThat(running.values()).allMatch(replica -> replica.status().stableCheckpoint() == 0);
+        assertThat(replicas.statuses()).allMatch(status -> status.stableCheckpoint() == 0);
         assertRejoinsWithVersion2();
     }
 
@@ -207,12 +200,12 @@ class JarMismatchTest {
     private void assertRejoinsWithVersion2() throws IOException {
         rejoinWithVersion2();
         assertThat(halted).isNotDone();
-        running.remove(2).close();
+        replicas.stop(2);
         assertThat(call()).isEqualTo("two");
     }
 
     private void rejoinWithVersion2() throws IOException {
-        running.remove(3).close();
+        replicas.stop(3);
         Path lost = Files.move(dir.resolve("replica-3"), dir.resolve("lost"));
         Files.move(
                 lost.resolve("key.pem"),
@@ -222,7 +215,7 @@ class JarMismatchTest {
 
         Eventually.holds(
                 "replica 3 votes",
-                () -> halted.isDone() || running.get(3).status().state().equals("NORMAL"));
+                () -> halted.isDone() || replicas.status(3).state().equals("NORMAL"));
     }
 
     private void assertHalts(List<String> options, String reason) {
@@ -230,7 +223,7 @@ class JarMismatchTest {
         assertThat(halted.join())
                 .isInstanceOf(ConfigException.class)
                 .hasMessageContainingAll(reason, "has echo [1, 2]");
-        assertThat(running.get(3).status().lastExecuted()).isZero();
+        assertThat(replicas.status(3).lastExecuted()).isZero();
     }
 
     /** Starts or restarts a replica. */
@@ -239,14 +232,11 @@ class JarMismatchTest {
     }
 
     private void start(int id, ServerOptions server, String... options) {
-        ReplicaServer before = running.remove(id);
-        if (before != null) {
-            before.close();
-        }
+        replicas.stopIfRunning(id);
         StateMachine machine =
                 CommandLine.populateCommand(new ServiceOptions(), options).load(Services.of(new KvStateMachine()));
         halted = new CompletableFuture<>();
-        running.put(id, ReplicaServer.fromDirectory(dir, id, machine, server.withOnHalt(halted::complete)));
+        replicas.start(dir, id, machine, server.withOnHalt(halted::complete));
     }
 
     private String call() {

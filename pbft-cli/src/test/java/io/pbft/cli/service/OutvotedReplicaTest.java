@@ -8,6 +8,7 @@ import io.pbft.cli.ClusterFixture;
 import io.pbft.cli.CommandRun;
 import io.pbft.cli.Eventually;
 import io.pbft.cli.PbftProcess;
+import io.pbft.cli.Replicas;
 import io.pbft.cli.run.BuiltInServices;
 import io.pbft.client.ClientConfig;
 import io.pbft.client.PbftClient;
@@ -17,12 +18,10 @@ import io.pbft.protocol.service.Service;
 import io.pbft.replica.Operation;
 import io.pbft.replica.StateMachine;
 import io.pbft.replica.server.NewCluster;
-import io.pbft.replica.server.ReplicaServer;
 import io.pbft.support.jar.ServiceFiles;
 import java.nio.file.Path;
-import java.util.ArrayList;
 import java.util.List;
-import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.AutoClose;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
@@ -32,15 +31,11 @@ import org.junit.jupiter.api.io.TempDir;
 @Tag("slow")
 @Timeout(PbftProcess.TIMEOUT_SECONDS)
 class OutvotedReplicaTest {
-    private final List<ReplicaServer> replicas = new ArrayList<>();
+    @AutoClose
+    private final Replicas replicas = new Replicas();
 
     @TempDir
     private Path temp;
-
-    @AfterEach
-    void stop() {
-        replicas.forEach(ReplicaServer::close);
-    }
 
     @Test
     void outvotedReplicaLeavesTheMarginAndItsOperationIsNamed() throws Exception {
@@ -61,11 +56,11 @@ class OutvotedReplicaTest {
                     return Bytes.EMPTY;
                 }
             };
-            replicas.add(ReplicaServer.fromDirectory(
+            replicas.start(
                     dir,
                     id,
                     ServiceFiles.of(List.of(jar))
-                            .forReplay(BuiltInServices.of(cluster).with("clock", machine))));
+                            .forReplay(BuiltInServices.of(cluster).with("clock", machine)));
         }
         ClusterFixture.run("service", "activate", "--dir", dir, jar);
         assertThat(ClusterFixture.run("ok-to-stop", "--dir", dir, 2, "--timeout", 60))

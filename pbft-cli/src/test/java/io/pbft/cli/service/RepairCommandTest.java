@@ -10,6 +10,7 @@ import io.pbft.cli.ClusterFixture;
 import io.pbft.cli.CommandRun;
 import io.pbft.cli.Eventually;
 import io.pbft.cli.PbftProcess;
+import io.pbft.cli.Replicas;
 import io.pbft.cli.run.BuiltInServices;
 import io.pbft.client.ClientConfig;
 import io.pbft.client.PbftClient;
@@ -36,7 +37,6 @@ import io.pbft.replica.driver.ReplayDriver;
 import io.pbft.replica.journal.JournalContents;
 import io.pbft.replica.kv.KvStateMachine;
 import io.pbft.replica.server.ReplicaFolder;
-import io.pbft.replica.server.ReplicaServer;
 import io.pbft.replica.server.ReplicaStatus;
 import io.pbft.replica.server.disk.ExecutedBatchesFile;
 import io.pbft.support.Exit;
@@ -65,7 +65,7 @@ class RepairCommandTest {
     private static final int UNCONFIRMED = 4;
     private static final int CONFIRMED = 5;
 
-    private final Map<Integer, ReplicaServer> replicas = new TreeMap<>();
+    private final Replicas replicas = new Replicas();
 
     @TempDir
     private Path temp;
@@ -99,16 +99,13 @@ class RepairCommandTest {
         run("put", "--dir", dir, "deleted", "1");
         run("backup", "--dir", dir, temp.resolve("early.backup"));
         long stable = cluster.parameters().checkpointInterval();
-        Eventually.holds(
-                "a stable checkpoint",
-                () -> replicas.values().stream()
-                        .allMatch(replica -> replica.status().stableCheckpoint() >= stable));
+        replicas.awaitAll("a stable checkpoint", status -> status.stableCheckpoint() >= stable);
     }
 
     @AfterEach
     void stop() {
         System.setProperty(BuggyEcho.RELEASED, "true");
-        replicas.values().forEach(ReplicaServer::close);
+        replicas.stopAll();
         System.clearProperty(BuggyEcho.RELEASED);
     }
 
@@ -127,7 +124,7 @@ class RepairCommandTest {
                 .contains("runs no service ecko");
         // The replicas detect the divergence only at the checkpoint that this attempt requests.
         run("repair", "prepare", "--dir", dir, "--id", 0, "--keep", temp.resolve("first"));
-        long next = replicas.get(0).status().stableCheckpoint() + 1;
+        long next = replicas.status(0).stableCheckpoint() + 1;
         assertThat(failure("repair", "prepare", "--dir", dir, "--id", 0, "--at", next, repair))
                 .contains("would drop batches that were executed");
         assertThat(run("repair", "prepare", "--dir", dir, "--id", 0, repair))
@@ -176,8 +173,7 @@ class RepairCommandTest {
         assertThat(CommandRun.of("get", "--dir", dir, "deleted").exit()).isEqualTo(Exit.NEGATIVE_RESULT);
         Eventually.holds(
                 "the replica without the repair follows",
-                () -> replicas.get(3).status().stableCheckpoint()
-                        >= file.repair().resumeSeq());
+                () -> replicas.status(3).stableCheckpoint() >= file.repair().resumeSeq());
         assertThat(run("repair", "apply", "--dir", dir, "--id", 3, repair, approval))
                 .contains("Nothing was changed");
         correctAndAudit();
@@ -225,7 +221,7 @@ class RepairCommandTest {
             write = awaitExecution(1, "store");
             client.close(Duration.ofMillis(1));
         }
-        replicas.values().forEach(ReplicaServer::close);
+        replicas.stopAll();
 
         assertThat(failure("repair", "prepare", "--dir", dir, "--id", 1, "--at", write, repair))
                 .contains("would drop batches that were executed");
@@ -244,7 +240,7 @@ class RepairCommandTest {
 
         Files.move(record, dir.resolve("replica-1/repair.batches"));
         IntStream.range(0, 4).forEach(this::restart);
-        Eventually.holds("the rollback", () -> replicas.get(1).status().events().getOrDefault("WENT_BACK", 0L) > 0);
+        Eventually.holds("the rollback", () -> replicas.status(1).events().getOrDefault("WENT_BACK", 0L) > 0);
         awaitExecution(1, "store");
         assertThat(failure("repair", "prepare", "--dir", dir, "--id", 1, repair))
                 .contains("changed when a restart");
@@ -260,8 +256,8 @@ class RepairCommandTest {
         start(CONFIRMED, false);
         run("put", "--dir", dir, "acknowledged", "kept");
         awaitCertificates("acknowledged");
-        submitUntil("differ", () -> replicas.keySet().stream().allMatch(id -> events(id, "STATES_DIFFER") > 0));
-        replicas.values().forEach(ReplicaServer::close);
+        submitUntil("differ", () -> replicas.ids().stream().allMatch(id -> events(id, "STATES_DIFFER") > 0));
+        replicas.stopAll();
 
         assertThat(run("repair", "prepare", "--dir", dir, "--id", 0, "--keep", repair))
                 .contains("the service echo", "Every replica must apply", "3] are offline");
@@ -303,7 +299,7 @@ class RepairCommandTest {
         run("call", "--dir", dir, "--service", "echo", "--encoding", "text", "store");
         awaitExecution(0, "store");
         submitUntil("exhaust", () -> haltedReplica().isPresent());
-        replicas.values().forEach(ReplicaServer::close);
+        replicas.stopAll();
         run("repair", "prepare", "--dir", dir, "--allow-loss", repair);
         assertThat(prepared().permittedLoss()).isEqualTo(Repair.Loss.NONE);
 
@@ -312,7 +308,7 @@ class RepairCommandTest {
         apply(0, approve());
         Eventually.holds("the end of the attempt", () -> events(0, "REPAIR") == 2);
         long changed = awaitExecution(0, "store");
-        assertThat(replicas.get(0).status().lastExecuted()).isEqualTo(changed);
+        assertThat(replicas.status(0).lastExecuted()).isEqualTo(changed);
 
         assertThat(run("repair", "prepare", "--dir", dir, "--allow-loss", repair))
                 .contains("any acknowledged result");
@@ -371,7 +367,7 @@ class RepairCommandTest {
             awaitHeldOutcomes();
             var unusedReply = client.submit(TestJars.CALL);
             Eventually.holds(
-                    "the divergence", () -> replicas.keySet().stream().allMatch(id -> events(id, "STATES_DIFFER") > 0));
+                    "the divergence", () -> replicas.ids().stream().allMatch(id -> events(id, "STATES_DIFFER") > 0));
             client.close(Duration.ofMillis(1));
         }
 
@@ -387,8 +383,8 @@ class RepairCommandTest {
         start(CONFIRMED, false);
         run("put", "--dir", dir, "acknowledged", "kept");
         awaitCertificates("acknowledged");
-        submitUntil("differ", () -> replicas.keySet().stream().allMatch(id -> events(id, "STATES_DIFFER") > 0));
-        replicas.values().forEach(ReplicaServer::close);
+        submitUntil("differ", () -> replicas.ids().stream().allMatch(id -> events(id, "STATES_DIFFER") > 0));
+        replicas.stopAll();
         long seq = preparedSeq(0, "differ").orElseThrow();
         // A repair from the next batch is the result of a call that never returned there.
         run("repair", "prepare", "--dir", dir, "--at", seq + 1, repair);
@@ -401,7 +397,7 @@ class RepairCommandTest {
         apply(0, approve());
         long end = prepared().resumeSeq();
         Eventually.holds("the end of the attempt", () -> lastJournaled(0, JournalEntry.Kind.CHECKPOINT) == end);
-        replicas.get(0).close();
+        replicas.stop(0);
         run("repair", "prepare", "--dir", dir, "--id", 0, repair);
         assertThat(prepared().firstDroppedSeq()).isEqualTo(seq);
         apply(3, approve());
@@ -421,7 +417,7 @@ class RepairCommandTest {
             var change = changes.activation(ServiceFiles.readPinned(nextJar).version());
             var unused = CompletableFuture.runAsync(() -> changes.apply(change, false));
             Eventually.holds(
-                    "the divergence", () -> replicas.keySet().stream().allMatch(id -> events(id, "STATES_DIFFER") > 0));
+                    "the divergence", () -> replicas.ids().stream().allMatch(id -> events(id, "STATES_DIFFER") > 0));
         }
 
         run("repair", "prepare", "--dir", dir, repair);
@@ -433,9 +429,9 @@ class RepairCommandTest {
     private void awaitHeldOutcomes() {
         Eventually.holds(
                 "an outcome without a certificate",
-                () -> replicas.keySet().stream()
+                () -> replicas.ids().stream()
                         .allMatch(id -> lastJournaled(id, JournalEntry.Kind.OUTCOME)
-                                > replicas.get(id).status().stableCheckpoint()));
+                                > replicas.status(id).stableCheckpoint()));
     }
 
     private long lastJournaled(int id, JournalEntry.Kind kind) {
@@ -461,7 +457,7 @@ class RepairCommandTest {
     }
 
     private long events(int id, String name) {
-        return replicas.get(id).status().events().getOrDefault(name, 0L);
+        return replicas.status(id).events().getOrDefault(name, 0L);
     }
 
     private void submitUntil(String operation, BooleanSupplier hasEffect) {
@@ -473,7 +469,7 @@ class RepairCommandTest {
     }
 
     private Optional<Integer> replicaInCall(String text) {
-        return replicas.keySet().stream()
+        return replicas.ids().stream()
                 .filter(id -> preparedSeq(id, text)
                         .flatMap(ExecutedBatchesFile.read(ReplicaFolder.of(dir, id))::unfinishedCall)
                         .isPresent())
@@ -482,14 +478,14 @@ class RepairCommandTest {
 
     /** A reply shows only that f + 1 replicas have the certificate of its batch. */
     private void awaitCertificates(String text) {
-        long seq = replicas.keySet().stream()
+        long seq = replicas.ids().stream()
                 .flatMap(id -> preparedSeq(id, text).stream())
                 .findFirst()
                 .orElse(0L);
-        for (int id : replicas.keySet()) {
+        for (int id : replicas.ids()) {
             Eventually.holds(
                     "the certificate",
-                    () -> replicas.get(id).status().stableCheckpoint() >= seq
+                    () -> replicas.status(id).stableCheckpoint() >= seq
                             || SegmentJournal.readWithoutLock(dir.resolve("replica-" + id), loss -> {}).stream()
                                     .anyMatch(entry ->
                                             entry.kind() == JournalEntry.Kind.CONFIRMED && entry.seq() >= seq));
@@ -501,7 +497,7 @@ class RepairCommandTest {
         Eventually.holds(
                 "replica " + id + " has executed " + text,
                 () -> preparedSeq(id, text)
-                        .filter(seq -> seq <= replicas.get(id).status().lastExecuted())
+                        .filter(seq -> seq <= replicas.status(id).lastExecuted())
                         .isPresent());
         return preparedSeq(id, text).orElseThrow();
     }
@@ -520,7 +516,7 @@ class RepairCommandTest {
         awaitCertificates("acknowledged");
         submitUntil("exhaust", () -> haltedReplica().isPresent());
         int id = haltedReplica().orElseThrow();
-        replicas.values().forEach(ReplicaServer::close);
+        replicas.stopAll();
 
         // On a slow machine, a stable checkpoint may already cover the write.
         long early = preparedSeq(id, "acknowledged").orElse(1L);
@@ -537,7 +533,7 @@ class RepairCommandTest {
 
     private void requireBackupToNameTheDroppedBatches(int id, long at) throws IOException {
         apply(id, Files.writeString(temp.resolve("approval"), run("proposal", "approve", "--dir", dir, repair)));
-        replicas.get(id).close();
+        replicas.stop(id);
         Path backup = temp.resolve("pending.backup");
         String advice = "--replay-until " + (at - 1);
 
@@ -562,8 +558,8 @@ class RepairCommandTest {
     }
 
     private Optional<Integer> haltedReplica() {
-        return replicas.keySet().stream()
-                .filter(id -> replicas.get(id).status().state().equals("HALTED"))
+        return replicas.ids().stream()
+                .filter(id -> replicas.status(id).state().equals("HALTED"))
                 .findFirst();
     }
 
@@ -620,12 +616,12 @@ class RepairCommandTest {
         assertThat(run("call", "--dir", dir, "--service", "echo", "--encoding", "text", "call"))
                 .contains("corrected");
         run("backup", "--dir", dir, "--id", 1, temp.resolve("late.backup"));
-        long stable = replicas.get(1).status().stableCheckpoint();
+        long stable = replicas.status(1).stableCheckpoint();
         Eventually.holds("the last replica has copied the ledger", () -> {
-            ReplicaStatus status = replicas.get(3).status();
+            ReplicaStatus status = replicas.status(3);
             return status.stableCheckpoint() >= stable && !status.ledger().hasGaps();
         });
-        replicas.values().forEach(ReplicaServer::close);
+        replicas.stopAll();
 
         Path ledger = dir.resolve("replica-3/ledger");
         Path genesis = dir.resolve("replica-3/cluster.first.json");
@@ -644,11 +640,8 @@ class RepairCommandTest {
     }
 
     private void restart(int id) {
-        Optional.ofNullable(replicas.remove(id)).ifPresent(ReplicaServer::close);
-        replicas.put(
-                id,
-                ReplicaServer.fromDirectory(
-                        dir, id, ServiceFiles.of(List.of(jars)).forReplay(BuiltInServices.of(cluster))));
+        replicas.stopIfRunning(id);
+        replicas.start(dir, id, ServiceFiles.of(List.of(jars)).forReplay(BuiltInServices.of(cluster)));
     }
 
     private static String failure(Object... words) {
