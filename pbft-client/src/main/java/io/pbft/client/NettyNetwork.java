@@ -7,6 +7,7 @@ import io.pbft.crypto.Bytes;
 import io.pbft.protocol.ClusterConfig;
 import io.pbft.protocol.Limits;
 import io.pbft.protocol.NodeId;
+import io.pbft.transport.DaemonThreads;
 import io.pbft.transport.FrameHandler;
 import io.pbft.transport.InboundConnection;
 import io.pbft.transport.Incident;
@@ -124,19 +125,15 @@ final class NettyNetwork implements Network, FrameHandler {
             return;
         }
         discovering = true;
-        Thread thread = new Thread(
-                () -> {
-                    try {
-                        listener.onConfigDiscovered(
-                                EraDiscovery.newestConfig(known, config.clientId(), config.privateKey()));
-                    } finally {
-                        unknownKeyCount = transport.stats().count(Incident.REFUSED_KEY);
-                        nextDiscoveryNanos = System.nanoTime() + DISCOVERY_PAUSE_NANOS;
-                        discovering = false;
-                    }
-                },
-                "pbft-discovery");
-        thread.setDaemon(true);
+        Thread thread = DaemonThreads.create("pbft-discovery", () -> {
+            try {
+                listener.onConfigDiscovered(EraDiscovery.newestConfig(known, config.clientId(), config.privateKey()));
+            } finally {
+                unknownKeyCount = transport.stats().count(Incident.REFUSED_KEY);
+                nextDiscoveryNanos = System.nanoTime() + DISCOVERY_PAUSE_NANOS;
+                discovering = false;
+            }
+        });
         discoveryThread = thread;
         thread.start();
     }

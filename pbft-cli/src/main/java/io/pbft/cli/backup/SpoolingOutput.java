@@ -2,6 +2,7 @@ package io.pbft.cli.backup;
 
 import io.pbft.support.CliException;
 import io.pbft.support.text.Phrases;
+import io.pbft.transport.DaemonThreads;
 import java.io.File;
 import java.io.IOException;
 import java.io.InterruptedIOException;
@@ -36,11 +37,7 @@ final class SpoolingOutput extends OutputStream {
     private final File stateFile;
     private final long spoolThresholdBytes;
     private final long freeBytesMin;
-    private final ExecutorService writer = Executors.newSingleThreadExecutor(task -> {
-        Thread thread = new Thread(task, "pbft-backup");
-        thread.setDaemon(true);
-        return thread;
-    });
+    private final ExecutorService writer = Executors.newSingleThreadExecutor(DaemonThreads.factory("pbft-backup"));
     private Future<Boolean> pendingWrite = CompletableFuture.completedFuture(true);
     private @Nullable FileChannel spool;
 

@@ -6,6 +6,7 @@ import io.pbft.replica.server.ReplicaStatus;
 import io.pbft.replica.server.admin.AdminEndpoint;
 import io.pbft.replica.server.status.DiskWatchdog;
 import io.pbft.replica.server.status.ProbeResult;
+import io.pbft.transport.DaemonThreads;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.time.Duration;
@@ -98,11 +99,7 @@ public record StatusResult(int id, @Nullable ReplicaStatus status, String proble
     /** Queries all local replicas concurrently. */
     public static List<StatusResult> queryLocal(ClusterDirectory directory, ClusterConfig cluster) {
         ExecutorService threads =
-                Executors.newFixedThreadPool(cluster.replicas().size(), task -> {
-                    Thread thread = new Thread(task, "status");
-                    thread.setDaemon(true);
-                    return thread;
-                });
+                Executors.newFixedThreadPool(cluster.replicas().size(), DaemonThreads.factory("status"));
         try {
             List<CompletableFuture<StatusResult>> futures = new ArrayList<>();
             for (ClusterConfig.ReplicaInfo replica : cluster.replicas()) {

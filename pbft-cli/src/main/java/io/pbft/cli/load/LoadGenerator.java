@@ -1,5 +1,6 @@
 package io.pbft.cli.load;
 
+import io.pbft.transport.DaemonThreads;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
@@ -125,9 +126,8 @@ public final class LoadGenerator implements AutoCloseable {
     public void startOpenLoop(double perSecond, int workers) {
         CompletableFuture<Void> ended = new CompletableFuture<>();
         loopCompletions.add(ended);
-        Thread thread = new Thread(() -> runOpenLoop(perSecond, workers, ended), "load");
-        thread.setDaemon(true);
-        thread.start();
+        DaemonThreads.create("load", () -> runOpenLoop(perSecond, workers, ended))
+                .start();
     }
 
     /** Returns the number of successful operations so far, including those outside the measured interval. */

@@ -11,6 +11,7 @@ import io.pbft.protocol.membership.LearnerIds;
 import io.pbft.protocol.message.client.Request;
 import io.pbft.replica.server.status.ProbeResult;
 import io.pbft.support.cluster.ClientKey;
+import io.pbft.transport.DaemonThreads;
 import io.pbft.transport.TransportThreads;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -153,8 +154,6 @@ public final class ClusterProbe {
     }
 
     private static void startDaemonThread(Runnable task) {
-        Thread thread = new Thread(task, "status");
-        thread.setDaemon(true);
-        thread.start();
+        DaemonThreads.create("status", task).start();
     }
 }

@@ -1,5 +1,6 @@
 package io.pbft.cli.run;
 
+import io.pbft.transport.DaemonThreads;
 import java.lang.management.ManagementFactory;
 import java.lang.management.MemoryPoolMXBean;
 import java.lang.management.MemoryType;
@@ -42,9 +43,7 @@ final class HeapTrimmer {
                             return usage == null ? 0 : usage.getUsed();
                         },
                         System::gc);
-                Thread thread = new Thread(trimmer::monitorLoop, "pbft-heap");
-                thread.setDaemon(true);
-                thread.start();
+                DaemonThreads.create("pbft-heap", trimmer::monitorLoop).start();
             }
         }
     }

@@ -25,6 +25,7 @@ import io.pbft.simulator.byzantine.LiveByzantineReplica;
 import io.pbft.simulator.model.TraceRecording;
 import io.pbft.support.CliException;
 import io.pbft.support.Exit;
+import io.pbft.transport.DaemonThreads;
 import io.pbft.transport.TransportException;
 import java.io.IOException;
 import java.io.InputStream;
@@ -308,24 +309,21 @@ public final class ReplicaCommand implements Callable<Integer> {
 
     /** Stops the replica when standard input closes, which indicates that the parent process has exited. */
     private void stopWhenStdinCloses(CompletableFuture<Integer> end, CompletableFuture<Void> closed) {
-        Thread watch = new Thread(
-                () -> {
-                    try (InputStream in = System.in) {
-                        while (in.read() >= 0) {
-                            // Only the end of the input matters.
-                        }
-                    } catch (IOException e) {
-                        LOG.debug("standard input failed", e);
-                    }
-                    end.complete(Exit.OK);
-                    try {
-                        closed.get(CLOSE_SECONDS_MAX, TimeUnit.SECONDS);
-                    } catch (InterruptedException | ExecutionException | TimeoutException e) {
-                        ServerOutput.drainAndHalt(Exit.UNREACHABLE);
-                    }
-                },
-                "parent-watch");
-        watch.setDaemon(true);
+        Thread watch = DaemonThreads.create("parent-watch", () -> {
+            try (InputStream in = System.in) {
+                while (in.read() >= 0) {
+                    // Only the end of the input matters.
+                }
+            } catch (IOException e) {
+                LOG.debug("standard input failed", e);
+            }
+            end.complete(Exit.OK);
+            try {
+                closed.get(CLOSE_SECONDS_MAX, TimeUnit.SECONDS);
+            } catch (InterruptedException | ExecutionException | TimeoutException e) {
+                ServerOutput.drainAndHalt(Exit.UNREACHABLE);
+            }
+        });
         watch.start();
     }
 }

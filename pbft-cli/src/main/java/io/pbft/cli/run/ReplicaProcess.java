@@ -1,6 +1,7 @@
 package io.pbft.cli.run;
 
 import io.pbft.support.CliException;
+import io.pbft.transport.DaemonThreads;
 import java.io.BufferedReader;
 import java.io.IOException;
 import java.io.InputStreamReader;
@@ -57,9 +58,8 @@ public final class ReplicaProcess {
                     .redirectErrorStream(true)
                     .start();
             ReplicaProcess replica = new ReplicaProcess(id, process);
-            Thread reader = new Thread(() -> replica.forwardOutput(lines, atEnd), "output-of-replica-" + id);
-            reader.setDaemon(true);
-            reader.start();
+            DaemonThreads.create("output-of-replica-" + id, () -> replica.forwardOutput(lines, atEnd))
+                    .start();
             return replica;
         } catch (IOException e) {
             throw CliException.unreachable("cannot start a process for replica " + id + ": " + e.getMessage(), e);

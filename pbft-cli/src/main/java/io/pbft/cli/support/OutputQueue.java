@@ -1,5 +1,6 @@
 package io.pbft.cli.support;
 
+import io.pbft.transport.DaemonThreads;
 import java.io.ByteArrayOutputStream;
 import java.io.OutputStream;
 import java.io.PrintStream;
@@ -37,9 +38,7 @@ final class OutputQueue extends OutputStream {
         this.target = target;
         this.onDrop = onDrop;
         this.onResume = onResume;
-        Thread thread = new Thread(this::run, "pbft-output");
-        thread.setDaemon(true);
-        thread.start();
+        DaemonThreads.create("pbft-output", this::run).start();
     }
 
     @Override

@@ -23,6 +23,7 @@ import io.pbft.replica.server.runtime.EraServer;
 import io.pbft.replica.server.runtime.ProofMerger;
 import io.pbft.replica.service.MissingJarError;
 import io.pbft.replica.service.PinnedServices;
+import io.pbft.transport.DaemonThreads;
 import java.io.IOException;
 import java.net.InetSocketAddress;
 import java.nio.file.Path;
@@ -203,9 +204,8 @@ public final class ReplicaServer implements AutoCloseable {
     }
 
     private void switchEraAsync(ClusterConfig next, boolean skips) {
-        Thread thread = new Thread(() -> switchEra(next, skips), "pbft-" + id + "-era");
-        thread.setDaemon(true);
-        thread.start();
+        DaemonThreads.create("pbft-" + id + "-era", () -> switchEra(next, skips))
+                .start();
     }
 
     void switchEra(ClusterConfig next, boolean skips) {

@@ -8,6 +8,7 @@ import io.pbft.protocol.ClusterConfig;
 import io.pbft.support.cluster.ClientKey;
 import io.pbft.support.cluster.EraHistoryQuery;
 import io.pbft.support.cluster.KnownEras;
+import io.pbft.transport.DaemonThreads;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.file.Files;
@@ -40,7 +41,7 @@ final class EraProofs implements AutoCloseable {
      * Downloads run one at a time, because a replica limits the connections of a client. The cache merges equal downloads,
      * so at most {@link #ERAS_MAX} wait for the receipts of one era.
      */
-    private final ExecutorService downloads = Executors.newSingleThreadExecutor(Gateway.threads("gateway-eras"));
+    private final ExecutorService downloads = Executors.newSingleThreadExecutor(DaemonThreads.factory("gateway-eras"));
 
     private final Map<List<Long>, CompletableFuture<byte[]>> cache = new HashMap<>();
 

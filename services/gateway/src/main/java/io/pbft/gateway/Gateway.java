@@ -19,6 +19,7 @@ import io.pbft.protocol.Predecessor;
 import io.pbft.support.cluster.KnownEras;
 import io.pbft.transport.BufferLimit;
 import io.pbft.transport.ConnectionTasks;
+import io.pbft.transport.DaemonThreads;
 import java.io.IOException;
 import java.lang.management.ManagementFactory;
 import java.net.InetSocketAddress;
@@ -29,7 +30,6 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
 import java.util.concurrent.LinkedBlockingQueue;
-import java.util.concurrent.ThreadFactory;
 import java.util.concurrent.ThreadPoolExecutor;
 import java.util.concurrent.TimeUnit;
 import javax.net.ssl.SSLContext;
@@ -66,11 +66,16 @@ public final class Gateway implements AutoCloseable {
 
     /** Each stream can block one thread while it delivers events. The remaining threads complete the client's futures. */
     private final ExecutorService callbacks =
-            Executors.newFixedThreadPool(Routes.STREAMS_MAX + 2, threads("gateway-callbacks"));
+            Executors.newFixedThreadPool(Routes.STREAMS_MAX + 2, DaemonThreads.factory("gateway-callbacks"));
 
     /** These threads compute TLS handshakes and serve the monitoring routes. {@link ConnectionTasks} bounds the queue. */
     private final ThreadPoolExecutor workers = new ThreadPoolExecutor(
-            WORKERS, WORKERS, 0, TimeUnit.SECONDS, new LinkedBlockingQueue<>(), threads("gateway-worker"));
+            WORKERS,
+            WORKERS,
+            0,
+            TimeUnit.SECONDS,
+            new LinkedBlockingQueue<>(),
+            DaemonThreads.factory("gateway-worker"));
 
     /** With a single thread, a stream's slot is free before its reader's next request is routed. */
     private final EventLoopGroup loop;
@@ -111,7 +116,7 @@ public final class Gateway implements AutoCloseable {
         eras = new EraProofs(config, operations.client(), settings.configFile(), settings.data());
         Monitoring monitoring = new Monitoring(operations);
         routes = new Routes(access, operations, eras, monitoring, workers, config.deadline());
-        loop = new MultiThreadIoEventLoopGroup(1, threads("gateway-net"), NioIoHandler.newFactory());
+        loop = new MultiThreadIoEventLoopGroup(1, DaemonThreads.factory("gateway-net"), NioIoHandler.newFactory());
         connections = new DefaultChannelGroup(loop.next());
         monitoring.addGauge("connections", connections::size, "Open HTTP connections");
         ChannelFuture bound = new ServerBootstrap()
@@ -153,14 +158,6 @@ public final class Gateway implements AutoCloseable {
             channel.pipeline().addLast(new SslHandler(engine, ConnectionTasks.executor(workers, channel)));
         });
         new Connection(channel, budget, routes::accept, timeout).install();
-    }
-
-    static ThreadFactory threads(String name) {
-        return task -> {
-            Thread thread = new Thread(task, name);
-            thread.setDaemon(true);
-            return thread;
-        };
     }
 
     public int port() {

@@ -12,6 +12,7 @@ import io.pbft.crypto.Digest;
 import io.pbft.protocol.message.client.Request;
 import io.pbft.protocol.wire.WireReader;
 import io.pbft.protocol.wire.WireWriter;
+import io.pbft.transport.DaemonThreads;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -183,7 +184,7 @@ public final class KeyedOperations implements AutoCloseable {
                     .put(sent.number, sent);
         }
         this.client = PbftClient.connectLogged(config, new ClientLog(this::logRequests));
-        this.recovery = Gateway.threads("gateway-recovery").newThread(() -> recover(config, unfinished));
+        this.recovery = DaemonThreads.create("gateway-recovery", () -> recover(config, unfinished));
         if (!unfinished.isEmpty()) {
             LOG.info("Resuming {} operations that had no outcome when the gateway stopped", pending.size());
             recovery.start();

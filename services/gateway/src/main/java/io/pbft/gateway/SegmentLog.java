@@ -7,6 +7,7 @@ import io.pbft.crypto.Digest;
 import io.pbft.crypto.io.DurableFiles;
 import io.pbft.protocol.wire.WireReader;
 import io.pbft.support.text.Phrases;
+import io.pbft.transport.DaemonThreads;
 import java.io.BufferedInputStream;
 import java.io.DataInput;
 import java.io.DataInputStream;
@@ -58,7 +59,7 @@ public final class SegmentLog implements AutoCloseable {
     private final LongSupplier clock;
 
     /** Its queue has one task per waiting caller of {@link #sync}. */
-    private final ExecutorService syncThread = Executors.newSingleThreadExecutor(Gateway.threads("gateway-sync"));
+    private final ExecutorService syncThread = Executors.newSingleThreadExecutor(DaemonThreads.factory("gateway-sync"));
 
     private final CompletableFuture<Void> failure = new CompletableFuture<>();
 

@@ -9,6 +9,7 @@ import io.pbft.protocol.ConfigException;
 import io.pbft.protocol.MalformedMessage;
 import io.pbft.protocol.NodeId;
 import io.pbft.protocol.proof.EraProofChain;
+import io.pbft.transport.DaemonThreads;
 import io.pbft.transport.FrameHandler;
 import io.pbft.transport.InboundConnection;
 import io.pbft.transport.Incident;
@@ -60,8 +61,7 @@ final class ProofFetcher implements AutoCloseable {
         this.peer = NodeId.replica(replica.id());
         this.chain = chain;
         this.threads = threads;
-        this.thread = new Thread(this::run, "pbft-discovery-" + replica.id());
-        thread.setDaemon(true);
+        this.thread = DaemonThreads.create("pbft-discovery-" + replica.id(), this::run);
     }
 
     void start() {

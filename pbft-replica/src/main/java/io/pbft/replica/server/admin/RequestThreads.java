@@ -1,6 +1,7 @@
 package io.pbft.replica.server.admin;
 
 import com.google.errorprone.annotations.concurrent.GuardedBy;
+import io.pbft.transport.DaemonThreads;
 import java.time.Duration;
 import java.util.LinkedHashSet;
 import java.util.List;
@@ -29,8 +30,8 @@ public final class RequestThreads implements Executor, AutoCloseable {
     private final int concurrencyMax;
     private final Duration timeout;
     private final ScheduledThreadPoolExecutor timer =
-            new ScheduledThreadPoolExecutor(1, task -> newDaemonThread(task, "admin-timeout"));
-    private final ExecutorService threads = Executors.newCachedThreadPool(task -> newDaemonThread(task, "admin"));
+            new ScheduledThreadPoolExecutor(1, DaemonThreads.factory("admin-timeout"));
+    private final ExecutorService threads = Executors.newCachedThreadPool(DaemonThreads.factory("admin"));
 
     /** Requests that have not been aborted, oldest first. */
     @GuardedBy("this")
@@ -105,11 +106,5 @@ public final class RequestThreads implements Executor, AutoCloseable {
         timer.shutdownNow();
         threads.shutdown();
         List.copyOf(activeRequests).forEach(this::abort);
-    }
-
-    private static Thread newDaemonThread(Runnable task, String name) {
-        Thread thread = new Thread(task, name);
-        thread.setDaemon(true);
-        return thread;
     }
 }

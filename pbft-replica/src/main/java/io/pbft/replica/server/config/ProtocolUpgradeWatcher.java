@@ -7,6 +7,7 @@ import io.pbft.protocol.ConfigException;
 import io.pbft.replica.core.ExecutionParameters;
 import io.pbft.replica.core.GenesisRegistry;
 import io.pbft.replica.server.ReplicaFolder;
+import io.pbft.transport.DaemonThreads;
 import java.nio.file.Files;
 import java.util.ArrayList;
 import java.util.List;
@@ -51,11 +52,7 @@ public final class ProtocolUpgradeWatcher implements AutoCloseable {
         this.directory = directory;
         this.currentConfig = currentConfig;
         this.onPrepared = onPrepared;
-        this.pollExecutor = Executors.newSingleThreadScheduledExecutor(task -> {
-            Thread newThread = new Thread(task, "pbft-preparation");
-            newThread.setDaemon(true);
-            return newThread;
-        });
+        this.pollExecutor = Executors.newSingleThreadScheduledExecutor(DaemonThreads.factory("pbft-preparation"));
         if (!currentConfig.get().administrators().exist()) {
             var unused =
                     pollExecutor.scheduleWithFixedDelay(this::poll, POLL_MILLIS, POLL_MILLIS, TimeUnit.MILLISECONDS);

@@ -2,6 +2,7 @@ package io.pbft.replica.server.net;
 
 import com.google.errorprone.annotations.concurrent.GuardedBy;
 import io.pbft.protocol.NodeId;
+import io.pbft.transport.DaemonThreads;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.Deque;
@@ -39,9 +40,7 @@ final class VerifierThreads<F> implements Executor {
     VerifierThreads(int count, String name, Consumer<F> processor) {
         this.processor = processor;
         for (int i = 0; i < count; i++) {
-            Thread thread = new Thread(this::takeTurns, name + "-verify-" + i);
-            thread.setDaemon(true);
-            threads.add(thread);
+            threads.add(DaemonThreads.create(name + "-verify-" + i, this::takeTurns));
         }
     }
 

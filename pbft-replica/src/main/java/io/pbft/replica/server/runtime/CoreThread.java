@@ -1,6 +1,7 @@
 package io.pbft.replica.server.runtime;
 
 import io.pbft.replica.server.net.Inbox;
+import io.pbft.transport.DaemonThreads;
 import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.RejectedExecutionException;
 import java.util.concurrent.ScheduledExecutorService;
@@ -35,14 +36,11 @@ interface CoreThread {
     /** Returns a dedicated thread that blocks while there is no work. */
     static CoreThread dedicated(String name, Work work) {
         AtomicBoolean stopped = new AtomicBoolean();
-        Thread thread = new Thread(
-                () -> {
-                    while (!stopped.get() && work.runPass(true)) {
-                        // The loop condition does the work.
-                    }
-                },
-                name);
-        thread.setDaemon(true);
+        Thread thread = DaemonThreads.create(name, () -> {
+            while (!stopped.get() && work.runPass(true)) {
+                // The loop condition does the work.
+            }
+        });
         return new CoreThread() {
             @Override
             public void start() {

@@ -23,6 +23,7 @@ import io.pbft.replica.server.disk.Storage;
 import io.pbft.replica.server.files.DirectoryMarkers;
 import io.pbft.replica.server.net.Admission;
 import io.pbft.replica.server.net.TransportOutbox;
+import io.pbft.transport.DaemonThreads;
 import io.pbft.transport.Transport;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.function.Consumer;
@@ -265,14 +266,11 @@ final class EraCore {
                 "replica {} has stopped sending, but its core is still running. Its files and ports stay open until the"
                         + " running call returns or the process exits",
                 context.id);
-        Thread waiting = new Thread(
-                () -> {
-                    if (thread.stop(Long.MAX_VALUE)) {
-                        finish.run();
-                    }
-                },
-                context.threadNamePrefix() + "-close");
-        waiting.setDaemon(true);
+        Thread waiting = DaemonThreads.create(context.threadNamePrefix() + "-close", () -> {
+            if (thread.stop(Long.MAX_VALUE)) {
+                finish.run();
+            }
+        });
         waiting.start();
         closer = waiting;
     }

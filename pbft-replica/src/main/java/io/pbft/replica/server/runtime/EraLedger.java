@@ -14,6 +14,7 @@ import io.pbft.replica.ledger.files.DiskLedgerFiles;
 import io.pbft.replica.ledger.files.LedgerFiles;
 import io.pbft.replica.server.ReplicaServer;
 import io.pbft.replica.server.files.ProofFiles;
+import io.pbft.transport.DaemonThreads;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.Optional;
@@ -41,11 +42,7 @@ final class EraLedger implements AutoCloseable {
         this.files = new DiskLedgerFiles(context.directory.ledger());
         this.thread = new ScheduledThreadPoolExecutor(
                 1,
-                task -> {
-                    Thread created = new Thread(task, context.threadNamePrefix() + "-ledger");
-                    created.setDaemon(true);
-                    return created;
-                },
+                DaemonThreads.factory(context.threadNamePrefix() + "-ledger"),
                 new ThreadPoolExecutor.DiscardPolicy());
         ProofFiles proofs = new ProofFiles(context.directory.path());
         this.ledger = new VoterLedger(

@@ -26,6 +26,7 @@ import io.pbft.replica.server.files.EraStore;
 import io.pbft.replica.server.net.ConnectionFlow;
 import io.pbft.replica.server.net.TransportOutbox;
 import io.pbft.replica.server.status.HaltCause;
+import io.pbft.transport.DaemonThreads;
 import java.time.Duration;
 import java.util.List;
 import java.util.Map;
@@ -204,13 +205,9 @@ final class EraListener implements DriverListener {
     private void startHaltHandler(Throwable cause) {
         // Use a separate thread, because a handler that exits the process waits for this server, which waits for
         // the core.
-        newDaemonThread(() -> context.options.onHalt().accept(cause), context.threadNamePrefix() + "-halt")
+        DaemonThreads.create(
+                        context.threadNamePrefix() + "-halt",
+                        () -> context.options.onHalt().accept(cause))
                 .start();
-    }
-
-    private static Thread newDaemonThread(Runnable task, String name) {
-        Thread thread = new Thread(task, name);
-        thread.setDaemon(true);
-        return thread;
     }
 }

@@ -12,6 +12,7 @@ import io.pbft.replica.server.ReplicaFolder;
 import io.pbft.replica.server.ReplicaServer;
 import io.pbft.replica.server.files.ProofFiles;
 import io.pbft.replica.server.status.Readiness;
+import io.pbft.transport.DaemonThreads;
 import io.pbft.transport.Incident;
 import io.pbft.transport.Transport;
 import io.pbft.transport.TransportConfig;
@@ -88,8 +89,7 @@ final class MissedEraFinder implements AutoCloseable {
 
     void start(Transport transport, Bytes greeting) {
         if (cluster.administrators().exist()) {
-            Thread thread = new Thread(() -> runChecks(transport, greeting), "pbft-" + id + "-discovery");
-            thread.setDaemon(true);
+            Thread thread = DaemonThreads.create("pbft-" + id + "-discovery", () -> runChecks(transport, greeting));
             stopAction = thread::interrupt;
             thread.start();
         }

@@ -4,6 +4,7 @@ import com.google.errorprone.annotations.concurrent.GuardedBy;
 import io.pbft.checkpoint.StorageFailure;
 import io.pbft.replica.server.ReplicaServer;
 import io.pbft.replica.server.files.ProofFiles;
+import io.pbft.transport.DaemonThreads;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -26,8 +27,7 @@ public final class ProofMerger implements AutoCloseable {
     /** Starts a merge unless one is running. */
     public synchronized void startMergeIfDue(long era) {
         if (era >= ProofFiles.SEGMENT_ERAS && (thread == null || !thread.isAlive())) {
-            thread = new Thread(() -> merge(era), "pbft-" + id + "-proofs");
-            thread.setDaemon(true);
+            thread = DaemonThreads.create("pbft-" + id + "-proofs", () -> merge(era));
             thread.start();
         }
     }

@@ -1,5 +1,6 @@
 package io.pbft.replica.server.runtime;
 
+import io.pbft.transport.DaemonThreads;
 import java.util.concurrent.ArrayBlockingQueue;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.ThreadPoolExecutor;
@@ -28,11 +29,7 @@ final class ReplyThreads implements AutoCloseable {
                 0,
                 TimeUnit.SECONDS,
                 new ArrayBlockingQueue<>(QUEUED_BATCHES_MAX),
-                task -> {
-                    Thread thread = new Thread(task, name + "-reply-" + created.getAndIncrement());
-                    thread.setDaemon(true);
-                    return thread;
-                },
+                task -> DaemonThreads.create(name + "-reply-" + created.getAndIncrement(), task),
                 new ThreadPoolExecutor.CallerRunsPolicy());
     }
 

@@ -27,6 +27,7 @@ import io.pbft.replica.server.files.EraStore;
 import io.pbft.replica.server.net.ReplicaIdentity;
 import io.pbft.replica.server.net.TransportOutbox;
 import io.pbft.replica.votes.VoteReport;
+import io.pbft.transport.DaemonThreads;
 import io.pbft.transport.InboundConnection;
 import io.pbft.transport.Lane;
 import io.pbft.transport.dial.NameResolver;
@@ -157,11 +158,7 @@ public final class ClusterMonitor implements AutoCloseable {
         this.localStatus = localStatus;
         this.directory = directory;
         this.problemLog = new PeerProblemLog(self, quorum, cluster.parameters().clockSkewMillis());
-        this.scheduler = Executors.newSingleThreadScheduledExecutor(task -> {
-            Thread newThread = new Thread(task, "pbft-" + self + "-watch");
-            newThread.setDaemon(true);
-            return newThread;
-        });
+        this.scheduler = Executors.newSingleThreadScheduledExecutor(DaemonThreads.factory("pbft-" + self + "-watch"));
     }
 
     /** Starts polling. {@code listening} is this replica's bind address. */

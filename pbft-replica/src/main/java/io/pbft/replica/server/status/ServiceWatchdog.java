@@ -5,6 +5,7 @@ import io.pbft.replica.StuckCall;
 import io.pbft.replica.limits.ServiceCallTracker;
 import io.pbft.replica.limits.ServiceCallTracker.Call;
 import io.pbft.replica.text.PlainText;
+import io.pbft.transport.DaemonThreads;
 import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.Executors;
@@ -42,11 +43,7 @@ public final class ServiceWatchdog implements AutoCloseable {
     public ServiceWatchdog(int id, Runnable onStuck) {
         this.id = id;
         this.onStuck = onStuck;
-        this.scheduler = Executors.newSingleThreadScheduledExecutor(task -> {
-            Thread thread = new Thread(task, "pbft-" + id + "-watchdog");
-            thread.setDaemon(true);
-            return thread;
-        });
+        this.scheduler = Executors.newSingleThreadScheduledExecutor(DaemonThreads.factory("pbft-" + id + "-watchdog"));
     }
 
     /** Starts to sample the calling thread. */
