@@ -213,6 +213,17 @@ public record TransportConfig(
         return client(self, privateKey, addresses(cluster), keys);
     }
 
+    /** Creates the configuration for a client that connects to only one replica, which must present {@code replicaKey}. */
+    public static TransportConfig clientOfOne(
+            ClusterConfig.ReplicaInfo replica, PublicKey replicaKey, NodeId self, Bytes privateKey) {
+        NodeId peer = NodeId.replica(replica.id());
+        return client(
+                self,
+                privateKey,
+                Map.of(peer, InetSocketAddress.createUnresolved(replica.host(), replica.port())),
+                Map.of(self, new Ed25519().signer(privateKey).publicKey(), peer, replicaKey));
+    }
+
     /** Returns the unresolved addresses of a cluster's replicas. */
     public static Map<NodeId, InetSocketAddress> addresses(ClusterConfig cluster) {
         Map<NodeId, InetSocketAddress> addresses = new TreeMap<>();

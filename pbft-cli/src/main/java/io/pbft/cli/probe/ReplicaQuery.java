@@ -2,7 +2,6 @@ package io.pbft.cli.probe;
 
 import io.pbft.crypto.Bytes;
 import io.pbft.crypto.Ed25519;
-import io.pbft.crypto.PublicKey;
 import io.pbft.protocol.ClusterConfig;
 import io.pbft.protocol.MalformedMessage;
 import io.pbft.protocol.NodeId;
@@ -29,7 +28,6 @@ import java.net.Socket;
 import java.net.SocketTimeoutException;
 import java.time.Duration;
 import java.util.List;
-import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.ArrayBlockingQueue;
@@ -68,15 +66,10 @@ final class ReplicaQuery implements FrameHandler, AutoCloseable {
         this.replica = cluster.replica(id).orElseThrow();
         this.knownConfig = cluster;
         NodeId self = NodeId.client(client.id());
-        NodeId peer = NodeId.replica(id);
-        Map<NodeId, PublicKey> keys =
-                Map.of(self, new Ed25519().signer(client.privateKey()).publicKey(), peer, replica.publicKey());
-        Map<NodeId, InetSocketAddress> address =
-                Map.of(peer, InetSocketAddress.createUnresolved(replica.host(), replica.port()));
+        TransportConfig config = TransportConfig.clientOfOne(replica, replica.publicKey(), self, client.privateKey());
         // With this greeting, a replica's key does not replace the connection of a running replica.
         Bytes greeting = LearnerIds.isLearner(client.id()) ? TransportConfig.PROOFS_ONLY_PREFIX : Bytes.EMPTY;
-        this.transport = new Transport(
-                TransportConfig.client(self, client.privateKey(), address, keys).withGreeting(greeting), this, threads);
+        this.transport = new Transport(config.withGreeting(greeting), this, threads);
     }
 
     int replicaId() {

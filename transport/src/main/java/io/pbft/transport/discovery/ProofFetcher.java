@@ -1,7 +1,6 @@
 package io.pbft.transport.discovery;
 
 import io.pbft.crypto.Bytes;
-import io.pbft.crypto.Ed25519;
 import io.pbft.crypto.PublicKey;
 import io.pbft.protocol.ClusterConfig;
 import io.pbft.protocol.ClusterConfig.ReplicaInfo;
@@ -17,8 +16,6 @@ import io.pbft.transport.Lane;
 import io.pbft.transport.Transport;
 import io.pbft.transport.TransportConfig;
 import io.pbft.transport.TransportThreads;
-import java.net.InetSocketAddress;
-import java.util.Map;
 import java.util.Optional;
 import java.util.concurrent.ArrayBlockingQueue;
 import java.util.concurrent.BlockingQueue;
@@ -84,11 +81,7 @@ final class ProofFetcher implements AutoCloseable {
     /** Connects and follows the proofs. If the peer presents a key other than {@code key}, returns that key instead. */
     private Optional<PublicKey> connectAndFetch(PublicKey key) throws InterruptedException {
         Inbox inbox = new Inbox();
-        TransportConfig config = TransportConfig.client(
-                search.self(),
-                search.privateKey(),
-                Map.of(peer, InetSocketAddress.createUnresolved(replica.host(), replica.port())),
-                Map.of(search.self(), new Ed25519().signer(search.privateKey()).publicKey(), peer, key));
+        TransportConfig config = TransportConfig.clientOfOne(replica, key, search.self(), search.privateKey());
         try (Transport transport = new Transport(config.withGreeting(search.greeting()), inbox, threads)) {
             transport.start();
             while (inbox.connectEvents.poll(POLL_MILLIS, TimeUnit.MILLISECONDS) == null) {

@@ -14,7 +14,6 @@ import io.pbft.transport.Lane;
 import io.pbft.transport.Transport;
 import io.pbft.transport.TransportConfig;
 import io.pbft.transport.TransportThreads;
-import java.net.InetSocketAddress;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
@@ -39,12 +38,7 @@ final class StatusProbe implements FrameHandler {
         this.replicaId = replica.id();
         this.replies = replies;
         NodeId self = NodeId.client(identity.clientId());
-        NodeId peer = NodeId.replica(replica.id());
-        TransportConfig config = TransportConfig.client(
-                self,
-                identity.privateKey(),
-                Map.of(peer, InetSocketAddress.createUnresolved(replica.host(), replica.port())),
-                Map.of(self, identity.cluster().key(self), peer, replica.publicKey()));
+        TransportConfig config = TransportConfig.clientOfOne(replica, replica.publicKey(), self, identity.privateKey());
         this.transport = new Transport(config, this, threads);
     }
 
