@@ -224,6 +224,20 @@ class OperationTextTest {
                 .isNotEmpty();
     }
 
+    /** The field {@code operation} of {@code pbft ledger show --json} contains this text. */
+    @Test
+    void jarChangeKeepsItsReleasedText() {
+        ReplyLeaf leaf = new ReplyLeaf(Administrators.FIRST_ID, 1, 1, 1, 1, Digest.ZERO, Outcome.EXECUTED, Digest.ZERO);
+        Action.ChangeJar action =
+                new Action.ChangeJar(new JarVersion("bank", 1, Digest.of(Bytes.utf8("jar"))), Digest.ZERO);
+        var approved = new JarChange(action, 5).approve(Digest.ZERO, List.of(ADMINISTRATOR));
+        Bytes bytes = new AdminOperation.ChangeJar(approved).encode();
+
+        assertThat(ReleasedOperationText.of(new LedgerBody.Operation(leaf, bytes, Optional.empty())))
+                .isEqualTo("ChangeJar[change=Approved[change=JarChange[action=" + action
+                        + ", validUntilMillis=5], approvals=" + approved.approvals() + "]]");
+    }
+
     @Test
     void literalsAreReadable() {
         assertThat(Stream.of("a b", "a  b", "a\" \"b\\", "{\"to\":\"Zo\u00eb\"}", "{} {}", "\u202e\n", "0xff", "")
