@@ -51,7 +51,7 @@ record AdminText(Supplier<Optional<ClusterConfig>> era, Function<PublicKey, Opti
 
     private static boolean isRead(AdminOperation operation) {
         if (operation instanceof AdminOperation.ActivateService activate) {
-            return activate.change().change().isVersionQuery();
+            return activate.change().isVersionQuery();
         }
         return operation instanceof AdminOperation.ListRegistrations
                 || operation instanceof AdminOperation.ListRegistrationsAt
@@ -66,12 +66,12 @@ record AdminText(Supplier<Optional<ClusterConfig>> era, Function<PublicKey, Opti
     /** Returns the services whose migration the operation may run. */
     private static List<String> migratedServices(AdminOperation operation) {
         if (operation instanceof AdminOperation.ActivateService activate && !isRead(operation)) {
-            return List.of(activate.change().change().service());
+            return List.of(activate.change().service());
         }
         Action first = operation instanceof AdminOperation.SubmitProposal submit
                 ? submit.approved().proposal().actions().get(0)
                 : operation instanceof AdminOperation.ChangeJar jar
-                        ? jar.change().change().action()
+                        ? jar.change().action()
                         : null;
         if (first instanceof Action.ChangeJar jar && !jar.next().isRetired()) {
             return List.of(jar.next().service());
@@ -80,12 +80,12 @@ record AdminText(Supplier<Optional<ClusterConfig>> era, Function<PublicKey, Opti
     }
 
     private String text(AdminOperation operation) {
-        if (operation instanceof AdminOperation.ChangeRegistration change) {
-            Registration client = change.change().change().registration();
+        if (operation instanceof AdminOperation.ChangeRegistration register) {
+            Registration client = register.registration();
             return (client.active() ? "register" : "revoke") + " client " + client.id() + " "
                     + Literal.of(client.name()) + " with the key " + client.key() + " and "
                     + RecordText.COMPLETE.of(client.rights())
-                    + approvedBy(change.change().approvals());
+                    + approvedBy(register.approved().approvals());
         } else if (operation instanceof AdminOperation.AdoptPlan adopt) {
             return "adopt " + planText(adopt.plan());
         } else if (operation instanceof AdminOperation.StagePlanForLearners stage) {
@@ -95,18 +95,11 @@ record AdminText(Supplier<Optional<ClusterConfig>> era, Function<PublicKey, Opti
             return "proposal " + proposal.digest().toHex()
                     + approvedBy(submit.approved().approvals()) + ": "
                     + proposal.actions().stream().map(AdminText::actionText).collect(Collectors.joining("; "));
-        } else if (operation instanceof AdminOperation.ActivateService activate) {
-            return approved(activate.change().change(), activate.change().approvals());
         } else if (operation instanceof AdminOperation.ChangeJar jar) {
-            return actionText(jar.change().change().action())
-                    + approvedBy(jar.change().approvals());
-        } else if (operation instanceof AdminOperation.ChangeSettings change) {
-            return approved(change.change().change(), change.change().approvals());
-        } else if (operation instanceof AdminOperation.ChangeQuota change) {
-            return approved(change.change().change(), change.change().approvals());
-        } else if (operation instanceof AdminOperation.CancelTimers cancel) {
-            return approved(
-                    cancel.cancellation().cancellation(), cancel.cancellation().approvals());
+            return actionText(jar.change().action()) + approvedBy(jar.approved().approvals());
+        } else if (operation instanceof AdminOperation.ApplicationChange<?> other) {
+            return RecordText.COMPLETE.of(other.change())
+                    + approvedBy(other.approved().approvals());
         }
         return RecordText.COMPLETE.of(operation);
     }
@@ -132,10 +125,6 @@ record AdminText(Supplier<Optional<ClusterConfig>> era, Function<PublicKey, Opti
                 + (change.replaced().equals(Digest.ZERO)
                         ? ""
                         : ", in place of the jar " + change.replaced().toHex());
-    }
-
-    private String approved(Record change, List<Change.Approval> approvals) {
-        return RecordText.COMPLETE.of(change) + approvedBy(approvals);
     }
 
     private String approvedBy(List<Change.Approval> approvals) {

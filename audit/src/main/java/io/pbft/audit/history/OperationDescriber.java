@@ -98,7 +98,7 @@ public final class OperationDescriber {
     public void learnNames(LedgerBody.Operation operation) {
         AdminOperation change = ReleasedOperationText.administrative(operation).orElse(null);
         if (change instanceof AdminOperation.ChangeRegistration registered && isAccepted(operation)) {
-            Registration client = registered.change().change().registration();
+            Registration client = registered.registration();
             clients.put(client.key(), ClientRecord.of(client));
             if (client.id() >= Administrators.FIRST_ID) {
                 changedAdministrators.put(client.key(), client.id());

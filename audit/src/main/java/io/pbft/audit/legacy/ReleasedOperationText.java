@@ -54,13 +54,13 @@ public final class ReleasedOperationText {
     }
 
     public static boolean isChange(AdminOperation operation) {
-        return changeText(operation).isPresent() || operation instanceof AdminOperation.ChangeJar;
+        return changeText(operation).isPresent();
     }
 
     /** Describes an operation that changes the cluster, or returns empty for any other. */
     private static Optional<String> changeText(AdminOperation operation) {
         if (operation instanceof AdminOperation.ChangeRegistration registered) {
-            Registration client = registered.change().change().registration();
+            Registration client = registered.registration();
             return Optional.of((client.active() ? "register " : "revoke ") + "client " + client.id() + " "
                     + quote(client.name()) + " with the key " + client.key() + " and " + client.rights());
         } else if (operation instanceof AdminOperation.AdoptPlan adopted) {
@@ -72,14 +72,11 @@ public final class ReleasedOperationText {
                     + submitted.approved().proposal().digest().toHex() + " with "
                     + Phrases.pluralize(submitted.approved().approvals().size(), "approval") + ": "
                     + submitted.approved().proposal().actions());
-        } else if (operation instanceof AdminOperation.ActivateService activated) {
-            return Optional.of(activated.change().change().toString());
-        } else if (operation instanceof AdminOperation.ChangeSettings changed) {
-            return Optional.of(changed.change().change().toString());
-        } else if (operation instanceof AdminOperation.ChangeQuota changed) {
-            return Optional.of(changed.change().change().toString());
-        } else if (operation instanceof AdminOperation.CancelTimers cancelled) {
-            return Optional.of(cancelled.cancellation().cancellation().toString());
+        } else if (operation instanceof AdminOperation.ChangeJar jar) {
+            return Optional.of("ChangeJar[change=Approved[change=" + jar.change() + ", approvals="
+                    + jar.approved().approvals() + "]]");
+        } else if (operation instanceof AdminOperation.ApplicationChange<?> other) {
+            return Optional.of(other.change().toString());
         }
         return Optional.empty();
     }

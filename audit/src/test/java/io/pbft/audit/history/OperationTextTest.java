@@ -20,6 +20,7 @@ import io.pbft.protocol.governance.Grant;
 import io.pbft.protocol.kv.KvOperation;
 import io.pbft.protocol.kv.KvResult;
 import io.pbft.protocol.membership.AdminOperation;
+import io.pbft.protocol.membership.ApprovedChange;
 import io.pbft.protocol.membership.JarChange;
 import io.pbft.protocol.membership.KeyRenewal;
 import io.pbft.protocol.membership.ServiceChange;
@@ -230,7 +231,7 @@ class OperationTextTest {
         ReplyLeaf leaf = new ReplyLeaf(Administrators.FIRST_ID, 1, 1, 1, 1, Digest.ZERO, Outcome.EXECUTED, Digest.ZERO);
         Action.ChangeJar action =
                 new Action.ChangeJar(new JarVersion("bank", 1, Digest.of(Bytes.utf8("jar"))), Digest.ZERO);
-        var approved = new JarChange(action, 5).approve(Digest.ZERO, List.of(ADMINISTRATOR));
+        ApprovedChange<JarChange> approved = new JarChange(action, 5).approve(Digest.ZERO, List.of(ADMINISTRATOR));
         Bytes bytes = new AdminOperation.ChangeJar(approved).encode();
 
         assertThat(ReleasedOperationText.of(new LedgerBody.Operation(leaf, bytes, Optional.empty())))

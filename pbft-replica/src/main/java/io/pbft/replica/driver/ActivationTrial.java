@@ -14,6 +14,7 @@ import io.pbft.protocol.governance.GrantedClients;
 import io.pbft.protocol.governance.Ownership;
 import io.pbft.protocol.ledger.FiredTimer;
 import io.pbft.protocol.membership.AdminOperation;
+import io.pbft.protocol.membership.ApprovedChange;
 import io.pbft.protocol.membership.JarChange;
 import io.pbft.protocol.membership.JarRules;
 import io.pbft.protocol.membership.ServiceChange;
@@ -190,13 +191,13 @@ public final class ActivationTrial {
     public Call activate(JarVersion jar, Optional<WorkLimits> limits) {
         Digest replaced = activeJar(jar.service()).map(JarVersion::digest).orElse(Digest.ZERO);
         JarChange change = new JarChange(new Action.ChangeJar(jar, replaced, limits), timeMillis);
-        return activate(new AdminOperation.ChangeJar(new JarChange.Approved(change, List.of())));
+        return activate(new AdminOperation.ChangeJar(new ApprovedChange<>(change, List.of())));
     }
 
     /** Activates a version in a {@link Releases}. */
     public Call activate(String service, int from, int to) {
         ServiceChange change = new ServiceChange(service, from, to, timeMillis);
-        return activate(new AdminOperation.ActivateService(new ServiceChange.Approved(change, List.of())));
+        return activate(new AdminOperation.ActivateService(new ApprovedChange<>(change, List.of())));
     }
 
     private Call activate(AdminOperation operation) {

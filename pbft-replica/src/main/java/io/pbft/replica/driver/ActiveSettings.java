@@ -11,6 +11,7 @@ import io.pbft.protocol.governance.Action;
 import io.pbft.protocol.governance.GrantedClients;
 import io.pbft.protocol.legacy.LayerChecks;
 import io.pbft.protocol.membership.AdminResult;
+import io.pbft.protocol.membership.ApprovedChange;
 import io.pbft.protocol.membership.Feature;
 import io.pbft.protocol.membership.FeatureLevel;
 import io.pbft.protocol.membership.JarRules;
@@ -290,14 +291,16 @@ final class ActiveSettings {
      * proposal leaves the revision unchanged, because other proposals that name this revision would otherwise become
      * invalid.
      */
-    AdminResult.ChangeResult applyChange(QuotaChange.Approved approved) {
+    AdminResult.ChangeResult applyChange(ApprovedChange<QuotaChange> approved) {
+        QuotaChange change = approved.change();
+        boolean isFromProposal = approved.approvals().isEmpty();
         ClusterSettings old = get();
-        if (!approved.appliesTo(old.revision())) {
+        if (!isFromProposal && change.revision() != old.revision()) {
             return new AdminResult.ChangeResult(AdminResult.Verdict.OUTDATED, old.revision());
         }
-        quotas.setLimit(approved.change().client(), approved.change().limitBytes());
+        quotas.setLimit(change.client(), change.limitBytes());
         isStored = true;
-        return approved.isFromProposal()
+        return isFromProposal
                 ? new AdminResult.ChangeResult(AdminResult.Verdict.DONE, old.revision())
                 : applyChange(new SettingsChange(old.revision(), old.limitBytes(), old.disabled(), 0));
     }

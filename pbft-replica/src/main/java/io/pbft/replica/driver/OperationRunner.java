@@ -341,7 +341,7 @@ final class OperationRunner {
             OperationView.EventBudget events) {
         AdminOperation adminOperation = AdminOperation.decode(call.operation());
         if (adminOperation instanceof AdminOperation.ActivateService activate) {
-            ServiceChange change = activate.change().change();
+            ServiceChange change = activate.change();
             return runActivation(call.client(), budgetMeter, events, view -> versions.activate(change, view));
         }
         if (adminOperation instanceof AdminOperation.ChangeJar jar) {
@@ -352,20 +352,19 @@ final class OperationRunner {
                     call.client(),
                     budgetMeter,
                     events,
-                    versions.jarActivation(context, jar.change().change().action()));
+                    versions.jarActivation(context, jar.change().action()));
         }
         // The results of these three operations are too short to count against the result budget.
         if (adminOperation instanceof AdminOperation.ReadSettings) {
             return new Input.Result(Outcome.EXECUTED, new AdminResult.Settings(settings.get()).encode());
         }
-        if (adminOperation instanceof AdminOperation.ChangeSettings change) {
+        if (adminOperation instanceof AdminOperation.ChangeSettings update) {
             return new Input.Result(
-                    Outcome.EXECUTED,
-                    settings.applyChange(change.change().change()).encode());
+                    Outcome.EXECUTED, settings.applyChange(update.change()).encode());
         }
-        if (adminOperation instanceof AdminOperation.ChangeQuota change) {
+        if (adminOperation instanceof AdminOperation.ChangeQuota quota) {
             return new Input.Result(
-                    Outcome.EXECUTED, settings.applyChange(change.change()).encode());
+                    Outcome.EXECUTED, settings.applyChange(quota.approved()).encode());
         }
         if (!(adminOperation instanceof AdminOperation.ListQuotas)) {
             versions.useActiveJars();
@@ -374,7 +373,7 @@ final class OperationRunner {
         TimerAdministration timers = new TimerAdministration(stateMachine, withTimers(view, call.client()));
         Input.Result result = runCatching(OperationFailure.Kind.OPERATION, call.client(), () -> {
             if (adminOperation instanceof AdminOperation.CancelTimers cancel) {
-                TimerCancellation order = cancel.cancellation().cancellation();
+                TimerCancellation order = cancel.change();
                 int cancelled = view.sizeLimit().chargeTo(order.client(), () -> timers.cancel(order));
                 return new AdminResult.ChangeResult(AdminResult.Verdict.DONE, cancelled).encode();
             }

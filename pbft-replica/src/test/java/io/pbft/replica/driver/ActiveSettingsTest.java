@@ -15,6 +15,7 @@ import io.pbft.protocol.Rights;
 import io.pbft.protocol.kv.KvOperation;
 import io.pbft.protocol.membership.AdminOperation;
 import io.pbft.protocol.membership.AdminResult;
+import io.pbft.protocol.membership.ApprovedChange;
 import io.pbft.protocol.membership.ClusterIds;
 import io.pbft.protocol.membership.QuotaChange;
 import io.pbft.protocol.membership.ServiceChange;
@@ -67,7 +68,7 @@ class ActiveSettingsTest {
 
     private AdminResult change(long revision, long limitBytes) {
         SettingsChange change = new SettingsChange(revision, limitBytes, Set.of(), 0);
-        return administer(new AdminOperation.ChangeSettings(new SettingsChange.Approved(change, List.of())));
+        return administer(new AdminOperation.ChangeSettings(new ApprovedChange<>(change, List.of())));
     }
 
     private AdminResult administer(AdminOperation operation) {
@@ -153,7 +154,7 @@ class ActiveSettingsTest {
         limit(1);
         assertThat(error(new KvOperation.Get(Bytes.utf8("a")).encode())).isEmpty();
         assertThat(administer(new AdminOperation.ActivateService(
-                        new ServiceChange.Approved(new ServiceChange("bank", 2, 3, 0), List.of()))))
+                        new ApprovedChange<>(new ServiceChange("bank", 2, 3, 0), List.of()))))
                 .isEqualTo(new AdminResult.ChangeResult(AdminResult.Verdict.DONE, 3));
         assertThat(settings.get().stateBytes()).isEqualTo(actualSize());
         assertThat(error(put("a", 0))).contains(EXCEEDED);

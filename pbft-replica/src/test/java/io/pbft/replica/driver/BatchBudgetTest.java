@@ -11,6 +11,7 @@ import io.pbft.protocol.governance.Action;
 import io.pbft.protocol.governance.Ownership;
 import io.pbft.protocol.kv.KvOperation;
 import io.pbft.protocol.membership.AdminOperation;
+import io.pbft.protocol.membership.ApprovedChange;
 import io.pbft.protocol.membership.FeatureLevel;
 import io.pbft.protocol.membership.JarChange;
 import io.pbft.protocol.membership.ServiceChange;
@@ -66,13 +67,13 @@ class BatchBudgetTest {
 
     private void raiseLevel(int level) {
         ServiceChange change = new ServiceChange(FeatureLevel.SERVICE, settings.featureLevel(), level, 0);
-        administer(new AdminOperation.ActivateService(new ServiceChange.Approved(change, List.of())));
+        administer(new AdminOperation.ActivateService(new ApprovedChange<>(change, List.of())));
     }
 
     private void activateJarAt(int level) {
         raiseLevel(level);
         JarChange change = new JarChange(new Action.ChangeJar(jar.version(), Digest.ZERO), 0);
-        administer(new AdminOperation.ChangeJar(new JarChange.Approved(change, List.of())));
+        administer(new AdminOperation.ChangeJar(new ApprovedChange<>(change, List.of())));
     }
 
     private static Effect.OperationCall call(int client, String verb) {

@@ -24,6 +24,7 @@ import io.pbft.protocol.governance.Proposal;
 import io.pbft.protocol.kv.KvOperation;
 import io.pbft.protocol.membership.AdminOperation;
 import io.pbft.protocol.membership.AdminResult;
+import io.pbft.protocol.membership.ApprovedChange;
 import io.pbft.protocol.membership.ClusterIds;
 import io.pbft.protocol.membership.EraConfig;
 import io.pbft.protocol.membership.FeatureLevel;
@@ -309,7 +310,7 @@ class FeatureLevelTest {
         ServiceChange change = new ServiceChange(FeatureLevel.SERVICE, from, to, 0);
         return run(
                 Administrators.FIRST_ID,
-                new AdminOperation.ActivateService(new ServiceChange.Approved(change, List.of())).encode());
+                new AdminOperation.ActivateService(new ApprovedChange<>(change, List.of())).encode());
     }
 
     private Input.Result run(int client, Bytes payload) {

@@ -16,6 +16,7 @@ import io.pbft.protocol.kv.KvOperation;
 import io.pbft.protocol.legacy.LayerChecks;
 import io.pbft.protocol.membership.AdminOperation;
 import io.pbft.protocol.membership.AdminResult;
+import io.pbft.protocol.membership.ApprovedChange;
 import io.pbft.protocol.membership.ClusterIds;
 import io.pbft.protocol.membership.ServiceChange;
 import io.pbft.protocol.membership.SettingsChange;
@@ -223,14 +224,14 @@ class LayerChecksTest {
         SettingsChange change = new SettingsChange(settings.get().revision(), 0, disabled, 0);
         run(
                 Administrators.FIRST_ID,
-                new AdminOperation.ChangeSettings(new SettingsChange.Approved(change, List.of())).encode());
+                new AdminOperation.ChangeSettings(new ApprovedChange<>(change, List.of())).encode());
     }
 
     private Input.Result activate(int from, int to) {
         ServiceChange change = new ServiceChange(LayerChecks.SERVICE, from, to, 0);
         return run(
                 Administrators.FIRST_ID,
-                new AdminOperation.ActivateService(new ServiceChange.Approved(change, List.of())).encode());
+                new AdminOperation.ActivateService(new ApprovedChange<>(change, List.of())).encode());
     }
 
     private static Input.Result activeVersion(int version) {

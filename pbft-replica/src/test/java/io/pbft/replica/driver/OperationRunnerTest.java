@@ -15,6 +15,7 @@ import io.pbft.protocol.governance.Ownership;
 import io.pbft.protocol.kv.KvOperation;
 import io.pbft.protocol.membership.AdminOperation;
 import io.pbft.protocol.membership.AdminResult;
+import io.pbft.protocol.membership.ApprovedChange;
 import io.pbft.protocol.membership.ServiceChange;
 import io.pbft.protocol.service.Bundle;
 import io.pbft.protocol.service.Service;
@@ -49,7 +50,7 @@ class OperationRunnerTest {
     private final FakeStore store = new FakeStore();
 
     private static Effect.OperationCall serve(ServiceChange change) {
-        ServiceChange.Approved approved =
+        ApprovedChange<ServiceChange> approved =
                 change.approve(DriverFixture.CLUSTER, List.of(DriverFixture.signer(NodeId.client(0))));
         return new Effect.OperationCall(
                 Administrators.FIRST_ID, new AdminOperation.ActivateService(approved).encode(), Rights.ALL);

@@ -18,6 +18,7 @@ import io.pbft.protocol.Rights;
 import io.pbft.protocol.governance.Action;
 import io.pbft.protocol.kv.KvOperation;
 import io.pbft.protocol.membership.AdminOperation;
+import io.pbft.protocol.membership.ApprovedChange;
 import io.pbft.protocol.membership.FeatureLevel;
 import io.pbft.protocol.membership.JarChange;
 import io.pbft.protocol.membership.JarRules;
@@ -151,12 +152,12 @@ class PinnedServicesTest {
 
     private static Effect.OperationCall change(Action.ChangeJar action) {
         JarChange change = new JarChange(action, 0);
-        return administer(new AdminOperation.ChangeJar(new JarChange.Approved(change, List.of())));
+        return administer(new AdminOperation.ChangeJar(new ApprovedChange<>(change, List.of())));
     }
 
     private static Effect.OperationCall activateRelease(String service, int from, int to) {
         ServiceChange change = new ServiceChange(service, from, to, 0);
-        return administer(new AdminOperation.ActivateService(new ServiceChange.Approved(change, List.of())));
+        return administer(new AdminOperation.ActivateService(new ApprovedChange<>(change, List.of())));
     }
 
     private static Effect.OperationCall administer(AdminOperation operation) {

@@ -5,6 +5,7 @@ import io.pbft.crypto.Bytes;
 import io.pbft.crypto.Digest;
 import io.pbft.protocol.Administrators;
 import io.pbft.protocol.membership.AdminOperation;
+import io.pbft.protocol.membership.ApprovedChange;
 import io.pbft.protocol.membership.ServiceChange;
 import io.pbft.replica.StateMachine;
 import io.pbft.replica.core.Effect;
@@ -31,7 +32,7 @@ public final class TestRunner {
     }
 
     public void activate(String service, int from, int to) {
-        ServiceChange.Approved change = new ServiceChange.Approved(new ServiceChange(service, from, to, 0), List.of());
+        ApprovedChange<ServiceChange> change = new ApprovedChange<>(new ServiceChange(service, from, to, 0), List.of());
         apply(Administrators.FIRST_ID, new AdminOperation.ActivateService(change).encode());
     }
 }

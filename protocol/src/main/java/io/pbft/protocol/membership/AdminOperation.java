@@ -15,8 +15,21 @@ import io.pbft.protocol.wire.WireWriter;
  * the application never sees them.
  */
 public sealed interface AdminOperation {
+    /** An operation that needs the administrators' approval, and that changes the application's state and not the core's. */
+    sealed interface ApplicationChange<C extends SignableChange> extends AdminOperation {
+        ApprovedChange<C> approved();
+
+        default C change() {
+            return approved().change();
+        }
+    }
+
     /** Applies a registration change and returns {@link AdminResult.ChangeResult}. */
-    record ChangeRegistration(Change.Approved change) implements AdminOperation {}
+    record ChangeRegistration(Change.Approved approved) implements AdminOperation {
+        public Registration registration() {
+            return approved.change().registration();
+        }
+    }
 
     /**
      * Lists the current registrations as an {@link AdminResult.RegistrationPage}.
@@ -83,7 +96,7 @@ public sealed interface AdminOperation {
      * Activates a different version of the application's state machine, which executes this operation itself. Returns
      * {@link AdminResult.ChangeResult} with the active version. A target version of 0 only queries the active version.
      */
-    record ActivateService(ServiceChange.Approved change) implements AdminOperation {}
+    record ActivateService(ApprovedChange<ServiceChange> approved) implements ApplicationChange<ServiceChange> {}
 
     /**
      * Lists timers; answered by {@link AdminResult.TimerPage}.
@@ -96,13 +109,13 @@ public sealed interface AdminOperation {
      * Cancels a bounded number of timers; answered by {@link AdminResult.ChangeResult} with that number. The administrator
      * repeats it until the number is 0.
      */
-    record CancelTimers(TimerCancellation.Approved cancellation) implements AdminOperation {}
+    record CancelTimers(ApprovedChange<TimerCancellation> approved) implements ApplicationChange<TimerCancellation> {}
 
     /** Returns the cluster's settings as an {@link AdminResult.Settings}. */
     record ReadSettings() implements AdminOperation {}
 
     /** Replaces the cluster's settings, and returns {@link AdminResult.ChangeResult} with their revision. */
-    record ChangeSettings(SettingsChange.Approved change) implements AdminOperation {}
+    record ChangeSettings(ApprovedChange<SettingsChange> approved) implements ApplicationChange<SettingsChange> {}
 
     /**
      * Lists the clients' quotas as an {@link AdminResult.QuotaPage}.
@@ -112,13 +125,13 @@ public sealed interface AdminOperation {
     record ListQuotas(int fromId) implements AdminOperation {}
 
     /** Sets or removes a client's quota, and returns {@link AdminResult.ChangeResult} with the settings' revision. */
-    record ChangeQuota(QuotaChange.Approved change) implements AdminOperation {}
+    record ChangeQuota(ApprovedChange<QuotaChange> approved) implements ApplicationChange<QuotaChange> {}
 
     /** Executes a proposal in a cluster with a charter, and returns {@link AdminResult.ChangeResult}. */
     record SubmitProposal(Proposal.Approved approved) implements AdminOperation {}
 
     /** Adds, upgrades or retires a service with pinned jars, and returns {@link AdminResult.ChangeResult} with its version. */
-    record ChangeJar(JarChange.Approved change) implements AdminOperation {}
+    record ChangeJar(ApprovedChange<JarChange> approved) implements ApplicationChange<JarChange> {}
 
     /**
      * Lists the identities and used keys as {@link AdminResult.Reservations}. It needs {@link Feature#MEMBER_IDENTITIES}.
@@ -131,7 +144,7 @@ public sealed interface AdminOperation {
         WireWriter out = new WireWriter();
         if (this instanceof ChangeRegistration make) {
             out.u8(1);
-            Change.put(out, make.change());
+            Change.put(out, make.approved());
         } else if (this instanceof ListRegistrations registered) {
             out.u8(2);
             out.u32(registered.fromId());
@@ -151,7 +164,7 @@ public sealed interface AdminOperation {
             out.u8(7);
         } else if (this instanceof ActivateService serve) {
             out.u8(8);
-            ServiceChange.put(out, serve.change());
+            serve.approved().put(out);
         } else if (this instanceof StagePlanForLearners await) {
             out.u8(9);
             await.plan().put(out);
@@ -162,25 +175,25 @@ public sealed interface AdminOperation {
             out.bytes(list.fromKey());
         } else if (this instanceof CancelTimers cancel) {
             out.u8(12);
-            cancel.cancellation().put(out);
+            cancel.approved().put(out);
         } else if (this instanceof ReadSettings) {
             out.u8(13);
         } else if (this instanceof ChangeSettings settings) {
             out.u8(14);
-            settings.change().put(out);
+            settings.approved().put(out);
         } else if (this instanceof ListQuotas list) {
             out.u8(15);
             out.u32(list.fromId());
         } else if (this instanceof ChangeQuota quota) {
             out.u8(16);
-            quota.change().put(out);
+            quota.approved().put(out);
         } else if (this instanceof SubmitProposal submit) {
             out.u8(17);
             submit.approved().put(out);
         } else if (this instanceof ChangeJar jar) {
-            Action.ChangeJar action = jar.change().change().action();
+            Action.ChangeJar action = jar.change().action();
             out.u8(action.minSteps() > 0 ? 22 : action.limits().isEmpty() ? 18 : action.confirmsOutcomes() ? 19 : 21);
-            jar.change().put(out);
+            jar.approved().put(out);
         } else if (this instanceof ListReservations list) {
             out.u8(20);
             out.bytes(list.afterKey());
@@ -209,15 +222,15 @@ public sealed interface AdminOperation {
                 case 9 -> new StagePlanForLearners(Plan.Approved.read(in));
                 case 10 -> new LearnerReady();
                 case 11 -> new ListTimers(in.bytes("from", Limits.KEY_BYTES_MAX));
-                case 12 -> new CancelTimers(TimerCancellation.Approved.read(in));
+                case 12 -> new CancelTimers(TimerCancellation.read(in));
                 case 13 -> new ReadSettings();
-                case 14 -> new ChangeSettings(SettingsChange.Approved.read(in));
+                case 14 -> new ChangeSettings(SettingsChange.read(in));
                 case 15 -> new ListQuotas(in.u32("from", Integer.MAX_VALUE));
-                case 16 -> new ChangeQuota(QuotaChange.Approved.read(in));
+                case 16 -> new ChangeQuota(QuotaChange.read(in));
                 case 17 -> new SubmitProposal(Proposal.Approved.read(in));
-                case 18, 19, 21 -> new ChangeJar(JarChange.Approved.read(in, code != 18, code != 21));
+                case 18, 19, 21 -> new ChangeJar(JarChange.read(in, code != 18, code != 21));
                 case 20 -> new ListReservations(in.bytes("after", PublicKey.SIZE));
-                case 22 -> new ChangeJar(JarChange.Approved.readWithPrice(in));
+                case 22 -> new ChangeJar(JarChange.readWithPrice(in));
                 default -> throw in.malformed(Reason.UNKNOWN_CODE, "code", "1 to 22", code);
             };
             in.requireEnd();

@@ -1,7 +1,6 @@
 package io.pbft.protocol.membership;
 
 import io.pbft.crypto.Digest;
-import io.pbft.crypto.SignatureScheme;
 import io.pbft.crypto.Signer;
 import io.pbft.protocol.governance.Action;
 import io.pbft.protocol.service.JarVersion;
@@ -18,55 +17,21 @@ import java.util.Optional;
  *
  * @param validUntilMillis the agreed time at which the change expires, in milliseconds since 1970
  */
-public record JarChange(Action.ChangeJar action, long validUntilMillis) {
+public record JarChange(Action.ChangeJar action, long validUntilMillis) implements SignableChange {
     private static final byte[] SIGNING_DOMAIN = "pbft.jar.v1".getBytes(StandardCharsets.US_ASCII);
 
-    /** A change with its approvals. */
-    public record Approved(JarChange change, List<Change.Approval> approvals) {
-        public Approved {
-            approvals = List.copyOf(approvals);
-        }
-
-        public boolean isSigned(Digest clusterId, SignatureScheme scheme) {
-            return Approvals.areValid(change.signingPayload(clusterId), approvals, scheme);
-        }
-
-        void put(WireWriter out) {
-            change.put(out);
-            Approvals.put(out, approvals);
-        }
-
-        static Approved read(WireReader in, boolean hasLimits, boolean confirmsOutcomes) {
-            Action.ChangeJar action = new Action.ChangeJar(JarVersion.read(in), in.digest("replaced"));
-            action = hasLimits ? action.withLimits(WorkLimits.read(in)) : action;
-            if (!confirmsOutcomes) {
-                in.u8("confirmsOutcomes", 0);
-                action = action.withoutConfirmation();
-            }
-            return new Approved(new JarChange(action, in.i64("validUntilMillis")), Approvals.read(in));
-        }
-
-        static Approved readWithPrice(WireReader in) {
-            Action.ChangeJar action = new Action.ChangeJar(
-                    JarVersion.read(in),
-                    in.digest("replaced"),
-                    Optional.of(WorkLimits.read(in)),
-                    in.bool("confirmsOutcomes"));
-            action = action.withMinSteps(in.u32("minSteps", JarRules.MIN_STEPS_MAX));
-            return new Approved(new JarChange(action, in.i64("validUntilMillis")), Approvals.read(in));
-        }
-    }
-
     /** Signs this change with the given administrators' keys. */
-    public Approved approve(Digest clusterId, List<Signer> signers) {
-        return new Approved(this, Approvals.sign(signingPayload(clusterId), signers));
+    public ApprovedChange<JarChange> approve(Digest clusterId, List<Signer> signers) {
+        return ApprovedChange.sign(this, clusterId, signers);
     }
 
-    private byte[] signingPayload(Digest clusterId) {
+    @Override
+    public byte[] signingPayload(Digest clusterId) {
         return Approvals.signingPayload(SIGNING_DOMAIN, clusterId, this::put);
     }
 
-    private void put(WireWriter out) {
+    @Override
+    public void put(WireWriter out) {
         action.next().put(out);
         out.digest(action.replaced());
         action.limits().ifPresent(limits -> limits.put(out));
@@ -77,5 +42,25 @@ public record JarChange(Action.ChangeJar action, long validUntilMillis) {
             out.bool(false); // The signatures do not cover the operation's code.
         }
         out.i64(validUntilMillis);
+    }
+
+    static ApprovedChange<JarChange> read(WireReader in, boolean hasLimits, boolean confirmsOutcomes) {
+        Action.ChangeJar action = new Action.ChangeJar(JarVersion.read(in), in.digest("replaced"));
+        action = hasLimits ? action.withLimits(WorkLimits.read(in)) : action;
+        if (!confirmsOutcomes) {
+            in.u8("confirmsOutcomes", 0);
+            action = action.withoutConfirmation();
+        }
+        return new ApprovedChange<>(new JarChange(action, in.i64("validUntilMillis")), Approvals.read(in));
+    }
+
+    static ApprovedChange<JarChange> readWithPrice(WireReader in) {
+        Action.ChangeJar action = new Action.ChangeJar(
+                JarVersion.read(in),
+                in.digest("replaced"),
+                Optional.of(WorkLimits.read(in)),
+                in.bool("confirmsOutcomes"));
+        action = action.withMinSteps(in.u32("minSteps", JarRules.MIN_STEPS_MAX));
+        return new ApprovedChange<>(new JarChange(action, in.i64("validUntilMillis")), Approvals.read(in));
     }
 }

@@ -1,7 +1,6 @@
 package io.pbft.protocol.membership;
 
 import io.pbft.crypto.Digest;
-import io.pbft.crypto.SignatureScheme;
 import io.pbft.crypto.Signer;
 import io.pbft.protocol.Limits;
 import io.pbft.protocol.wire.WireReader;
@@ -16,65 +15,42 @@ import java.util.List;
  * @param limitBytes the new limit, or 0 to remove the quota and discard its usage
  * @param validUntilMillis the agreed time at which the change expires, in milliseconds since 1970
  */
-public record QuotaChange(long revision, int client, long limitBytes, long validUntilMillis) {
+public record QuotaChange(long revision, int client, long limitBytes, long validUntilMillis) implements SignableChange {
     private static final byte[] SIGNING_DOMAIN = "pbft.quota.v1".getBytes(StandardCharsets.US_ASCII);
-
-    /** A change with its approvals. */
-    public record Approved(QuotaChange change, List<Change.Approval> approvals) {
-        public Approved {
-            approvals = List.copyOf(approvals);
-        }
-
-        public boolean isSigned(Digest clusterId, SignatureScheme scheme) {
-            return Approvals.areValid(change.signingPayload(clusterId), approvals, scheme);
-        }
-
-        /** Returns whether {@link #approvedByProposal} created the change. */
-        public boolean isFromProposal() {
-            return approvals.isEmpty();
-        }
-
-        /** Returns whether the change may be applied to this revision of the settings. */
-        public boolean appliesTo(long revision) {
-            return isFromProposal() || revision == change.revision();
-        }
-
-        void put(WireWriter out) {
-            change.put(out);
-            Approvals.put(out, approvals);
-        }
-
-        static Approved read(WireReader in) {
-            QuotaChange change = new QuotaChange(
-                    in.i64("revision"),
-                    in.u32("client", Limits.CLIENTS_MAX - 1),
-                    in.i64("limitBytes"),
-                    in.i64("validUntilMillis"));
-            return new Approved(change, Approvals.read(in));
-        }
-    }
 
     /**
      * Returns the operation with which a replica applies a quota from an accepted proposal. It applies to any revision. An
      * administrator cannot send it, because it has no signatures.
      */
     public static AdminOperation.ChangeQuota approvedByProposal(int client, long limitBytes) {
-        return new AdminOperation.ChangeQuota(new Approved(new QuotaChange(0, client, limitBytes, 0), List.of()));
+        return new AdminOperation.ChangeQuota(
+                new ApprovedChange<>(new QuotaChange(0, client, limitBytes, 0), List.of()));
     }
 
     /** Signs this change with the given administrators' keys. */
-    public Approved approve(Digest clusterId, List<Signer> signers) {
-        return new Approved(this, Approvals.sign(signingPayload(clusterId), signers));
+    public ApprovedChange<QuotaChange> approve(Digest clusterId, List<Signer> signers) {
+        return ApprovedChange.sign(this, clusterId, signers);
     }
 
-    private byte[] signingPayload(Digest clusterId) {
+    @Override
+    public byte[] signingPayload(Digest clusterId) {
         return Approvals.signingPayload(SIGNING_DOMAIN, clusterId, this::put);
     }
 
-    private void put(WireWriter out) {
+    @Override
+    public void put(WireWriter out) {
         out.i64(revision);
         out.u32(client);
         out.i64(limitBytes);
         out.i64(validUntilMillis);
+    }
+
+    static ApprovedChange<QuotaChange> read(WireReader in) {
+        QuotaChange change = new QuotaChange(
+                in.i64("revision"),
+                in.u32("client", Limits.CLIENTS_MAX - 1),
+                in.i64("limitBytes"),
+                in.i64("validUntilMillis"));
+        return new ApprovedChange<>(change, Approvals.read(in));
     }
 }

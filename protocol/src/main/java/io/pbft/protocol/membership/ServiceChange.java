@@ -2,7 +2,6 @@ package io.pbft.protocol.membership;
 
 import io.pbft.crypto.Bytes;
 import io.pbft.crypto.Digest;
-import io.pbft.crypto.SignatureScheme;
 import io.pbft.crypto.Signer;
 import io.pbft.protocol.MalformedMessage;
 import io.pbft.protocol.wire.WireReader;
@@ -17,21 +16,10 @@ import java.util.List;
  * @param service the name of the service
  * @param validUntilMillis the agreed time at which the change expires, in milliseconds since 1970
  */
-public record ServiceChange(String service, int fromVersion, int toVersion, long validUntilMillis) {
+public record ServiceChange(String service, int fromVersion, int toVersion, long validUntilMillis)
+        implements SignableChange {
     private static final byte[] SIGNING_DOMAIN = "pbft.service.v1".getBytes(StandardCharsets.US_ASCII);
     private static final int NAME_BYTES_MAX = 128;
-
-    /** A change with its approvals. */
-    public record Approved(ServiceChange change, List<Change.Approval> approvals) {
-        public Approved {
-            approvals = List.copyOf(approvals);
-        }
-
-        /** Returns whether the signatures are valid and strictly ordered by key. */
-        public boolean isSigned(Digest clusterId, SignatureScheme scheme) {
-            return Approvals.areValid(change.signingPayload(clusterId), approvals, scheme);
-        }
-    }
 
     /**
      * Returns a request that only reads the active version.
@@ -54,28 +42,25 @@ public record ServiceChange(String service, int fromVersion, int toVersion, long
         return service.equals(KeyRenewal.PRUNING_SERVICE);
     }
 
-    private byte[] signingPayload(Digest clusterId) {
+    @Override
+    public byte[] signingPayload(Digest clusterId) {
         return Approvals.signingPayload(SIGNING_DOMAIN, clusterId, this::put);
     }
 
     /** Signs this change with the given administrators' keys. */
-    public Approved approve(Digest clusterId, List<Signer> signers) {
-        return new Approved(this, Approvals.sign(signingPayload(clusterId), signers));
+    public ApprovedChange<ServiceChange> approve(Digest clusterId, List<Signer> signers) {
+        return ApprovedChange.sign(this, clusterId, signers);
     }
 
-    private void put(WireWriter out) {
+    @Override
+    public void put(WireWriter out) {
         out.bytes(Bytes.utf8(service));
         out.u32(fromVersion);
         out.u32(toVersion);
         out.i64(validUntilMillis);
     }
 
-    static void put(WireWriter out, Approved approved) {
-        approved.change().put(out);
-        Approvals.put(out, approved.approvals());
-    }
-
-    static Approved read(WireReader in) {
+    static ApprovedChange<ServiceChange> read(WireReader in) {
         Bytes name = in.bytes("service", NAME_BYTES_MAX);
         if (!Bytes.utf8(name.toUtf8()).equals(name)) {
             throw in.malformed(MalformedMessage.Reason.OUT_OF_RANGE, "service", "UTF-8", name);
@@ -85,6 +70,6 @@ public record ServiceChange(String service, int fromVersion, int toVersion, long
                 in.u32("from", Integer.MAX_VALUE),
                 in.u32("to", Integer.MAX_VALUE),
                 in.i64("validUntilMillis"));
-        return new Approved(change, Approvals.read(in));
+        return new ApprovedChange<>(change, Approvals.read(in));
     }
 }

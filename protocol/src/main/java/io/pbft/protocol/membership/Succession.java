@@ -12,22 +12,26 @@ import java.util.List;
  *
  * @param configuration the number of the configuration that the change created
  */
-public record Succession(long configuration, Change.Approved change) {
+public record Succession(long configuration, Change.Approved approved) {
     /** A lower bound on the encoded size. */
     public static final int BYTES_MIN = Long.BYTES + PublicKey.SIZE;
 
+    public Registration registration() {
+        return approved.change().registration();
+    }
+
     /** Returns the index of the administrator whose key changed. */
     int administratorIndex() {
-        return change.change().registration().id() - Administrators.FIRST_ID;
+        return registration().id() - Administrators.FIRST_ID;
     }
 
     PublicKey newKey() {
-        return change.change().registration().key();
+        return registration().key();
     }
 
     /** Returns whether the change could apply to one of these administrators. */
     boolean appliesTo(Administrators administrators) {
-        Registration next = change.change().registration();
+        Registration next = registration();
         return administratorIndex() >= 0
                 && administratorIndex() < administrators.keys().size()
                 && next.active()
@@ -43,14 +47,14 @@ public record Succession(long configuration, Change.Approved change) {
     Administrators applyTo(Administrators before) {
         List<PublicKey> keys = new ArrayList<>(before.keys());
         keys.set(administratorIndex(), newKey());
-        int configuration = (int)
-                Math.max(before.configuration(), change.change().registration().configuration());
+        int configuration =
+                (int) Math.max(before.configuration(), registration().configuration());
         return new Administrators(before.needed(), keys, configuration);
     }
 
     public void put(WireWriter out) {
         out.i64(configuration);
-        Change.put(out, change);
+        Change.put(out, approved);
     }
 
     public static Succession read(WireReader in) {

@@ -68,10 +68,10 @@ public final class SuccessionWalker {
     private boolean advance() {
         while (!remainingChanges.isEmpty()) {
             Succession succession = remainingChanges.remove();
-            boolean approved = currentAdmins.approve(succession.change().approvals());
+            boolean approved = currentAdmins.approve(succession.approved().approvals());
             if (!succession.appliesTo(trustedAdmins)
                     || !recordIfLater(succession)
-                    || (approved && !succession.change().isSigned(clusterId, scheme))) {
+                    || (approved && !succession.approved().isSigned(clusterId, scheme))) {
                 // A correct replica sends no invalid or repeated succession. Stop here to bound the wasted work.
                 remainingChanges.clear();
                 return false;
@@ -97,7 +97,7 @@ public final class SuccessionWalker {
 
     /** Returns whether the numbers of this administrator's changes increase, as they do in chronological order. */
     private boolean recordIfLater(Succession succession) {
-        long number = succession.change().change().registration().configuration();
+        long number = succession.registration().configuration();
         Long before = latestConfigurations.put(succession.administratorIndex(), number);
         return before == null || number > before;
     }

@@ -120,7 +120,7 @@ public final class ApprovalVerifier {
 
     private static boolean isValidlySigned(AdminOperation adminOperation, Digest clusterId, SignatureScheme scheme) {
         if (adminOperation instanceof AdminOperation.ChangeRegistration make) {
-            return make.change().isSigned(clusterId, scheme);
+            return make.approved().isSigned(clusterId, scheme);
         }
         if (adminOperation instanceof AdminOperation.AdoptPlan adopt) {
             return adopt.plan().isSigned(clusterId, scheme, false);
@@ -128,23 +128,11 @@ public final class ApprovalVerifier {
         if (adminOperation instanceof AdminOperation.StagePlanForLearners await) {
             return await.plan().isSigned(clusterId, scheme, true);
         }
-        if (adminOperation instanceof AdminOperation.ChangeSettings settings) {
-            return settings.change().isSigned(clusterId, scheme);
-        }
-        if (adminOperation instanceof AdminOperation.ChangeJar jar) {
-            return jar.change().isSigned(clusterId, scheme);
-        }
-        if (adminOperation instanceof AdminOperation.ChangeQuota quota) {
-            return quota.change().isSigned(clusterId, scheme);
-        }
         if (adminOperation instanceof AdminOperation.SubmitProposal submit) {
             return submit.approved().isSigned(scheme);
         }
-        if (adminOperation instanceof AdminOperation.CancelTimers cancel) {
-            return cancel.cancellation().isSigned(clusterId, scheme);
-        }
-        return !(adminOperation instanceof AdminOperation.ActivateService serve)
-                || serve.change().isSigned(clusterId, scheme);
+        return !(adminOperation instanceof AdminOperation.ApplicationChange<?> apply)
+                || apply.approved().isSigned(clusterId, scheme);
     }
 
     /** Accepts everything, so that a dry run of the verification counts the checks of any kind of operation. */

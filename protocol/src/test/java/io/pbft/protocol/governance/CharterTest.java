@@ -19,6 +19,7 @@ import io.pbft.protocol.ProtocolParameters;
 import io.pbft.protocol.Rights;
 import io.pbft.protocol.membership.AdminOperation;
 import io.pbft.protocol.membership.AdminResult.Verdict;
+import io.pbft.protocol.membership.ApprovedChange;
 import io.pbft.protocol.membership.Change.Approval;
 import io.pbft.protocol.membership.ClusterIds;
 import io.pbft.protocol.membership.EraConfig;
@@ -165,12 +166,13 @@ class CharterTest {
         assertThat(proposal.encode().toHex())
                 .endsWith("00000014" + "0000000462616e6b" + "00000002" + jar.toHex() + Digest.ZERO.toHex());
 
-        JarChange.Approved signed = new JarChange(action, EXPIRY).approve(genesis.clusterId(), List.of(signer("a")));
+        ApprovedChange<JarChange> signed =
+                new JarChange(action, EXPIRY).approve(genesis.clusterId(), List.of(signer("a")));
         AdminOperation operation = new AdminOperation.ChangeJar(signed);
         assertThat(AdminOperation.decode(operation.encode())).isEqualTo(operation);
         assertThat(signed.isSigned(genesis.clusterId(), SCHEME)).isTrue();
         Action.ChangeJar other = new Action.ChangeJar(new JarVersion("bank", 2, genesis.clusterId()), Digest.ZERO);
-        assertThat(new JarChange.Approved(new JarChange(other, EXPIRY), signed.approvals())
+        assertThat(new ApprovedChange<>(new JarChange(other, EXPIRY), signed.approvals())
                         .isSigned(genesis.clusterId(), SCHEME))
                 .isFalse();
     }
@@ -185,10 +187,11 @@ class CharterTest {
                 .contains("00000019" + "0000000462616e6b")
                 .endsWith("0000000001000000" + "00000020");
 
-        JarChange.Approved signed = new JarChange(action, EXPIRY).approve(genesis.clusterId(), List.of(signer("a")));
+        ApprovedChange<JarChange> signed =
+                new JarChange(action, EXPIRY).approve(genesis.clusterId(), List.of(signer("a")));
         AdminOperation operation = new AdminOperation.ChangeJar(signed);
         assertThat(AdminOperation.decode(operation.encode())).isEqualTo(operation);
-        assertThat(new JarChange.Approved(new JarChange(plain, EXPIRY), signed.approvals())
+        assertThat(new ApprovedChange<>(new JarChange(plain, EXPIRY), signed.approvals())
                         .isSigned(genesis.clusterId(), SCHEME))
                 .isFalse();
     }
@@ -196,13 +199,13 @@ class CharterTest {
     @Test
     void minimumPriceIsSigned() {
         Action.ChangeJar plain = new Action.ChangeJar(new JarVersion("bank", 2, genesis.clusterId()), Digest.ZERO);
-        JarChange.Approved signed =
+        ApprovedChange<JarChange> signed =
                 new JarChange(plain.withMinSteps(1), EXPIRY).approve(genesis.clusterId(), List.of(signer("a")));
         for (Action.ChangeJar action :
                 List.of(plain.withMinSteps(2), plain.withMinSteps(1).withoutConfirmation())) {
             Proposal proposal = new Proposal(Digest.ZERO, Digest.ZERO, -1, EXPIRY, List.of(action));
             assertThat(Proposal.decode(proposal.encode())).isEqualTo(proposal);
-            JarChange.Approved altered = new JarChange.Approved(new JarChange(action, EXPIRY), signed.approvals());
+            ApprovedChange<JarChange> altered = new ApprovedChange<>(new JarChange(action, EXPIRY), signed.approvals());
             AdminOperation operation = new AdminOperation.ChangeJar(altered);
             assertThat(AdminOperation.decode(operation.encode())).isEqualTo(operation);
             assertThat(altered.isSigned(genesis.clusterId(), SCHEME)).isFalse();
@@ -218,8 +221,9 @@ class CharterTest {
         assertThat(Proposal.decode(proposal.encode())).isEqualTo(proposal);
         assertThat(plain.toString()).endsWith("limits=Optional[WorkLimits[steps=10000000, depth=500]]]");
 
-        JarChange.Approved signed = new JarChange(plain, EXPIRY).approve(genesis.clusterId(), List.of(signer("a")));
-        JarChange.Approved altered = new JarChange.Approved(new JarChange(action, EXPIRY), signed.approvals());
+        ApprovedChange<JarChange> signed =
+                new JarChange(plain, EXPIRY).approve(genesis.clusterId(), List.of(signer("a")));
+        ApprovedChange<JarChange> altered = new ApprovedChange<>(new JarChange(action, EXPIRY), signed.approvals());
         AdminOperation operation = new AdminOperation.ChangeJar(altered);
         assertThat(AdminOperation.decode(operation.encode())).isEqualTo(operation);
         assertThat(altered.isSigned(genesis.clusterId(), SCHEME)).isFalse();

@@ -254,7 +254,7 @@ class SuccessionTest {
             for (Succession one : history.successions) {
                 if (random.nextInt(4) > 0) {
                     lies.add(new Succession(
-                            random.nextInt(4) > 0 ? one.configuration() : random.nextInt(40), one.change()));
+                            random.nextInt(4) > 0 ? one.configuration() : random.nextInt(40), one.approved()));
                 }
             }
             ClusterConfig believed = EraProofChain.verifyChain(

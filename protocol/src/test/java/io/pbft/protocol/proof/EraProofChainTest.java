@@ -289,7 +289,7 @@ class EraProofChainTest {
                 first,
                 links,
                 new Succession(
-                        Integer.MAX_VALUE, succession(9, second, administrator).change()));
+                        Integer.MAX_VALUE, succession(9, second, administrator).approved()));
         assertThat(misled.era().number()).isEqualTo(7);
         links.add(link(3, signer("replica of era 8"), third));
         List<Succession> all = List.of(succession(9, second, administrator), succession(12, third, second));
@@ -310,7 +310,7 @@ class EraProofChainTest {
     @Test
     void forgedSuccessionsCostOneVerification() {
         Signer thief = signer("thief");
-        Change.Approved forged = succession(9, thief, thief).change();
+        Change.Approved forged = succession(9, thief, thief).approved();
         Change.Approval wrong = new Change.Approval(
                 administrator.publicKey(), forged.approvals().get(0).signature());
         List<Succession> lies = new ArrayList<>();

@@ -188,20 +188,14 @@ final class AccessCheck {
     }
 
     private boolean isApprovedForApplication(AdminOperation operation, long timeMillis) {
-        if (operation instanceof AdminOperation.ChangeQuota quota) {
-            return hasEnoughApprovals(quota.change().approvals())
-                    && quota.change().isSigned(clusterId, scheme)
-                    && timeMillis <= quota.change().change().validUntilMillis();
-        }
-        if (operation instanceof AdminOperation.ChangeJar jar) {
-            return hasEnoughApprovals(jar.change().approvals())
-                    && jar.change().isSigned(clusterId, scheme)
-                    && timeMillis <= jar.change().change().validUntilMillis();
-        }
-        return operation instanceof AdminOperation.ActivateService serve
-                && hasEnoughApprovals(serve.change().approvals())
-                && serve.change().isSigned(clusterId, scheme)
-                && timeMillis <= serve.change().change().validUntilMillis();
+        boolean isSimulated = operation instanceof AdminOperation.ChangeQuota
+                || operation instanceof AdminOperation.ChangeJar
+                || operation instanceof AdminOperation.ActivateService;
+        return isSimulated
+                && operation instanceof AdminOperation.ApplicationChange<?> executed
+                && hasEnoughApprovals(executed.approved().approvals())
+                && executed.approved().isSigned(clusterId, scheme)
+                && timeMillis <= executed.change().validUntilMillis();
     }
 
     private boolean isSignedWithKey(long seq, Batch batch, Effect.OperationCall call, PublicKey key) {
@@ -261,9 +255,9 @@ final class AccessCheck {
         }
         if (operation instanceof AdminOperation.ChangeRegistration make
                 && result instanceof AdminResult.ChangeResult changeResult) {
-            boolean allowed = isRegistrationAllowed(make.change(), response.timeMillis());
+            boolean allowed = isRegistrationAllowed(make.approved(), response.timeMillis());
             if (allowed) {
-                applyRegistration(make.change().change().registration());
+                applyRegistration(make.registration());
             }
             require(
                     allowed == (changeResult.verdict() == AdminResult.Verdict.DONE)

@@ -97,7 +97,7 @@ final class LogReplayCheck {
     private static void apply(Effect.OperationCall executed, State state, ResultBudget.Meter meter) {
         if (executed.client() >= Administrators.FIRST_ID) {
             if (AdminOperation.decode(executed.operation()) instanceof AdminOperation.ActivateService serve) {
-                WorkloadVersions.activate(serve.change().change(), state);
+                WorkloadVersions.activate(serve.change(), state);
             }
             return;
         }

@@ -346,20 +346,15 @@ final class UserApplication implements Application {
             state = new StateWithTimers(wholeState, timeMillis, call.client(), () -> {});
             if (call.client() >= Administrators.FIRST_ID) {
                 AdminOperation adminOperation = AdminOperation.decode(call.operation());
-                if (adminOperation instanceof AdminOperation.ChangeJar change) {
+                if (adminOperation instanceof AdminOperation.ChangeJar jar) {
                     activate(
-                            change.change().change().action().next(),
+                            jar.change().action().next(),
                             newOperation(batch, call, Limits.RESULT_BYTES_MAX).nested(position));
                 } else if (adminOperation instanceof AdminOperation.ChangeQuota) {
                     throw new IllegalArgumentException(
                             "--set-quota needs its built-in workload. Omit it to simulate your own service");
                 } else {
-                    activate(
-                            ((AdminOperation.ActivateService) adminOperation)
-                                    .change()
-                                    .change(),
-                            call.client(),
-                            meter);
+                    activate(((AdminOperation.ActivateService) adminOperation).change(), call.client(), meter);
                 }
                 return Optional.empty();
             }

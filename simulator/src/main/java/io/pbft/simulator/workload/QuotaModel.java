@@ -119,7 +119,7 @@ public final class QuotaModel implements Specification {
             Effect.Execute batch, Effect.OperationCall call, ResultBudget.Meter meter) {
         if (call.client() >= Administrators.FIRST_ID) {
             if (AdminOperation.decode(call.operation()) instanceof AdminOperation.ChangeQuota quota) {
-                setQuota(quota.change().change());
+                setQuota(quota.change());
             }
             return Optional.empty();
         }

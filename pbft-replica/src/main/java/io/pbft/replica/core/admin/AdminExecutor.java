@@ -101,9 +101,9 @@ final class AdminExecutor {
             return result(proposals.execute(seq, submit.approved(), timeMillis));
         }
         if (operation instanceof AdminOperation.ChangeRegistration make) {
-            AdminResult.Verdict verdict = rules.validate(make.change(), timeMillis);
+            AdminResult.Verdict verdict = rules.validate(make.approved(), timeMillis);
             if (verdict == AdminResult.Verdict.DONE) {
-                clients.register(make.change());
+                clients.register(make.approved());
             }
             return result(verdict);
         }
@@ -263,7 +263,7 @@ final class AdminExecutor {
 
     private static boolean activatesPruning(AdminOperation adminOperation) {
         return adminOperation instanceof AdminOperation.ActivateService serve
-                && serve.change().change().activatesPruning();
+                && serve.change().activatesPruning();
     }
 
     private void adoptPlan(long seq, Plan.Approved plan, Bytes operation) {

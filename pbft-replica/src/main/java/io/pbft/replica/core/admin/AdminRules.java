@@ -7,7 +7,6 @@ import io.pbft.protocol.membership.AdminResult;
 import io.pbft.protocol.membership.Change;
 import io.pbft.protocol.membership.Plan;
 import io.pbft.protocol.membership.Registration;
-import io.pbft.protocol.membership.TimerCancellation;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 
@@ -115,22 +114,8 @@ final class AdminRules {
         if (hasCharter() && needsNoApproval(operation)) {
             return AdminResult.Verdict.DONE;
         }
-        if (operation instanceof AdminOperation.ActivateService serve) {
-            return validate(serve.change().approvals(), serve.change().change().validUntilMillis(), timeMillis);
-        }
-        if (operation instanceof AdminOperation.CancelTimers cancel) {
-            TimerCancellation.Approved approved = cancel.cancellation();
-            return validate(approved.approvals(), approved.cancellation().validUntilMillis(), timeMillis);
-        }
-        if (operation instanceof AdminOperation.ChangeSettings settings) {
-            return validate(
-                    settings.change().approvals(), settings.change().change().validUntilMillis(), timeMillis);
-        }
-        if (operation instanceof AdminOperation.ChangeJar jar) {
-            return validate(jar.change().approvals(), jar.change().change().validUntilMillis(), timeMillis);
-        }
-        if (operation instanceof AdminOperation.ChangeQuota quota) {
-            return validate(quota.change().approvals(), quota.change().change().validUntilMillis(), timeMillis);
+        if (operation instanceof AdminOperation.ApplicationChange<?> apply) {
+            return validate(apply.approved().approvals(), apply.change().validUntilMillis(), timeMillis);
         }
         boolean reads = operation instanceof AdminOperation.ListQuotas
                 || operation instanceof AdminOperation.ListTimers
@@ -160,12 +145,10 @@ final class AdminRules {
      */
     private boolean needsNoApproval(AdminOperation operation) {
         if (operation instanceof AdminOperation.CancelTimers cancel) {
-            return registrations
-                    .revokedIds()
-                    .contains(cancel.cancellation().cancellation().client());
+            return registrations.revokedIds().contains(cancel.change().client());
         }
         return operation instanceof AdminOperation.ActivateService serve
-                && serve.change().change().toVersion() == 0;
+                && serve.change().toVersion() == 0;
     }
 
     boolean isApproved(List<Change.Approval> approvals) {

@@ -87,7 +87,7 @@ final class ConfigurationHistory {
     Change changeAt(long of) {
         Bytes found = operationByConfiguration.get(of);
         return found != null && AdminOperation.decode(found) instanceof AdminOperation.ChangeRegistration make
-                ? make.change().change()
+                ? make.approved().change()
                 : null;
     }
 
@@ -102,7 +102,7 @@ final class ConfigurationHistory {
         }
         return recorded instanceof AdminOperation.StagePlanForLearners await
                 ? new AdminResult.PlanProof(await.plan())
-                : new AdminResult.ChangeProof(Optional.of(((AdminOperation.ChangeRegistration) recorded).change()));
+                : new AdminResult.ChangeProof(Optional.of(((AdminOperation.ChangeRegistration) recorded).approved()));
     }
 
     /**
@@ -138,7 +138,7 @@ final class ConfigurationHistory {
                                 operationByConfiguration.get(recorded),
                                 "an administrative change is missing from the registry's history"))
                         instanceof AdminOperation.ChangeRegistration make) {
-                    found.put(recorded, new Succession(recorded, make.change()));
+                    found.put(recorded, new Succession(recorded, make.approved()));
                 }
             }
         }
@@ -191,7 +191,7 @@ final class ConfigurationHistory {
                 operationByConfiguration.put(configuration, entry.value());
                 AdminOperation operation = AdminOperation.decode(entry.value());
                 if (operation instanceof AdminOperation.ChangeRegistration make) {
-                    indexChange(make.change().change(), configuration);
+                    indexChange(make.approved().change(), configuration);
                 }
                 loaded.accept(operation, configuration);
             }

@@ -8,6 +8,7 @@ import io.pbft.protocol.governance.ActionType;
 import io.pbft.protocol.governance.Proposal;
 import io.pbft.protocol.membership.AdminOperation;
 import io.pbft.protocol.membership.AdminResult.Verdict;
+import io.pbft.protocol.membership.ApprovedChange;
 import io.pbft.protocol.membership.EraConfig;
 import io.pbft.protocol.membership.JarChange;
 import io.pbft.protocol.membership.Plan;
@@ -117,21 +118,21 @@ final class ProposalExecutor {
                 Action.ActivateService activate = (Action.ActivateService) action;
                 ServiceChange change =
                         new ServiceChange(activate.service(), activate.fromVersion(), activate.toVersion(), expiry);
-                yield new AdminOperation.ActivateService(new ServiceChange.Approved(change, List.of()));
+                yield new AdminOperation.ActivateService(new ApprovedChange<>(change, List.of()));
             }
             case CHANGE_JAR -> {
                 Action.ChangeJar jar = (Action.ChangeJar) action;
-                yield new AdminOperation.ChangeJar(new JarChange.Approved(new JarChange(jar, expiry), List.of()));
+                yield new AdminOperation.ChangeJar(new ApprovedChange<>(new JarChange(jar, expiry), List.of()));
             }
             case CHANGE_SETTINGS -> {
                 Action.ChangeSettings set = (Action.ChangeSettings) action;
                 SettingsChange change = new SettingsChange(set.revision(), set.limitBytes(), set.disabled(), expiry);
-                yield new AdminOperation.ChangeSettings(new SettingsChange.Approved(change, List.of()));
+                yield new AdminOperation.ChangeSettings(new ApprovedChange<>(change, List.of()));
             }
             case CANCEL_TIMERS -> {
                 Action.CancelTimers cancel = (Action.CancelTimers) action;
                 TimerCancellation order = new TimerCancellation(cancel.client(), cancel.name(), expiry);
-                yield new AdminOperation.CancelTimers(new TimerCancellation.Approved(order, List.of()));
+                yield new AdminOperation.CancelTimers(new ApprovedChange<>(order, List.of()));
             }
         };
     }

@@ -398,8 +398,7 @@ public final class Registry implements RegistryView {
             if (operation instanceof AdminOperation.AdoptPlan adopt) {
                 renewals.addIfRenewal(number, adopt.plan());
             } else if (operation instanceof AdminOperation.ChangeRegistration make) {
-                registrations.addHistoricalKey(
-                        make.change().change().registration().key());
+                registrations.addHistoricalKey(make.registration().key());
             }
         });
         reconfiguration.load(entries);

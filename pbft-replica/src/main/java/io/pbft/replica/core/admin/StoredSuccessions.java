@@ -34,8 +34,8 @@ public final class StoredSuccessions {
                             .map(AdminOperation::decode)
                             .orElse(null)
                     instanceof AdminOperation.ChangeRegistration make) {
-                found.put(number, new Succession(number, make.change()));
-                number = make.change().change().registration().configuration();
+                found.put(number, new Succession(number, make.approved()));
+                number = make.registration().configuration();
             }
         }
     }

@@ -59,7 +59,7 @@ final class UnpinnedCode {
                 return Optional.of(activate.service());
             }
             return decoded instanceof AdminOperation.ActivateService activate
-                    ? Optional.of(activate.change().change().service())
+                    ? Optional.of(activate.change().service())
                     : Optional.empty();
         } catch (MalformedMessage e) {
             return Optional.empty();

@@ -147,11 +147,10 @@ final class OutcomeComparison {
         }
         AdminOperation operation = AdminOperation.decode(call.operation());
         if (operation instanceof AdminOperation.ChangeJar jar) {
-            return "the migration of "
-                    + service(jar.change().change().action().next().service());
+            return "the migration of " + service(jar.change().action().next().service());
         }
         return operation instanceof AdminOperation.ActivateService activation
-                ? "the migration of " + service(activation.change().change().service())
+                ? "the migration of " + service(activation.change().service())
                 : "the administrative operation at index " + index;
     }
 

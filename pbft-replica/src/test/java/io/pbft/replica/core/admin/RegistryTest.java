@@ -19,6 +19,7 @@ import io.pbft.protocol.Sealer;
 import io.pbft.protocol.membership.AdminOperation;
 import io.pbft.protocol.membership.AdminResult;
 import io.pbft.protocol.membership.AdminResult.Verdict;
+import io.pbft.protocol.membership.ApprovedChange;
 import io.pbft.protocol.membership.Change;
 import io.pbft.protocol.membership.QuotaChange;
 import io.pbft.protocol.membership.Registration;
@@ -507,10 +508,10 @@ class RegistryTest {
 
     @Test
     void timerCancellationWithAnInvalidSignatureIsRejected() {
-        TimerCancellation.Approved signed =
+        ApprovedChange<TimerCancellation> signed =
                 new TimerCancellation(0, "", 10).approve(CoreHarness.CLUSTER, List.of(signer(world, "key " + ADMIN)));
-        TimerCancellation.Approved altered =
-                new TimerCancellation.Approved(new TimerCancellation(1, "", 10), signed.approvals());
+        ApprovedChange<TimerCancellation> altered =
+                new ApprovedChange<>(new TimerCancellation(1, "", 10), signed.approvals());
         Signed<Request> request = request(ADMIN, "key " + ADMIN, 1, new AdminOperation.CancelTimers(altered).encode());
         Batch batch = new Batch(1, List.of(request), List.of(key(world, "key " + ADMIN)));
         assertThatThrownBy(() -> world.verified(NodeId.replica(0), new BatchBody(batch)))
@@ -520,8 +521,9 @@ class RegistryTest {
     @Test
     void quotaChangeNeedsValidSignaturesOfAdministratorsInTime() {
         QuotaChange change = new QuotaChange(0, 0, 1_000, 10);
-        QuotaChange.Approved signed = change.approve(CoreHarness.CLUSTER, List.of(signer(world, "key " + ADMIN)));
-        QuotaChange.Approved byClient = change.approve(CoreHarness.CLUSTER, List.of(signer(world, "key 0")));
+        ApprovedChange<QuotaChange> signed =
+                change.approve(CoreHarness.CLUSTER, List.of(signer(world, "key " + ADMIN)));
+        ApprovedChange<QuotaChange> byClient = change.approve(CoreHarness.CLUSTER, List.of(signer(world, "key 0")));
         Registry registry = registry(founders());
         assertThat(registry.isRunByStateMachine(1, new AdminOperation.ChangeQuota(signed).encode(), 10))
                 .isTrue();
@@ -532,7 +534,7 @@ class RegistryTest {
 
         for (AdminOperation forged : List.of(
                 new AdminOperation.ChangeQuota(
-                        new QuotaChange.Approved(new QuotaChange(0, 1, 1_000, 10), signed.approvals())),
+                        new ApprovedChange<>(new QuotaChange(0, 1, 1_000, 10), signed.approvals())),
                 QuotaChange.approvedByProposal(0, 1))) {
             Batch batch = new Batch(
                     1,
@@ -546,8 +548,9 @@ class RegistryTest {
     @Test
     void settingsChangeNeedsValidSignaturesOfAdministratorsInTime() {
         SettingsChange change = new SettingsChange(0, 1_000, Set.of(), 10);
-        SettingsChange.Approved signed = change.approve(CoreHarness.CLUSTER, List.of(signer(world, "key " + ADMIN)));
-        SettingsChange.Approved byClient = change.approve(CoreHarness.CLUSTER, List.of(signer(world, "key 0")));
+        ApprovedChange<SettingsChange> signed =
+                change.approve(CoreHarness.CLUSTER, List.of(signer(world, "key " + ADMIN)));
+        ApprovedChange<SettingsChange> byClient = change.approve(CoreHarness.CLUSTER, List.of(signer(world, "key 0")));
         Registry registry = registry(founders());
         assertThat(registry.isRunByStateMachine(1, new AdminOperation.ChangeSettings(signed).encode(), 10))
                 .isTrue();
@@ -557,7 +560,7 @@ class RegistryTest {
                 .isFalse();
 
         Bytes altered = new AdminOperation.ChangeSettings(
-                        new SettingsChange.Approved(new SettingsChange(0, 1, Set.of(), 10), signed.approvals()))
+                        new ApprovedChange<>(new SettingsChange(0, 1, Set.of(), 10), signed.approvals()))
                 .encode();
         Batch batch =
                 new Batch(1, List.of(request(ADMIN, "key " + ADMIN, 1, altered)), List.of(key(world, "key " + ADMIN)));
