@@ -75,11 +75,10 @@ public record EntryRanges(List<Range> ranges) {
     }
 
     void put(WireWriter out) {
-        out.u32(ranges.size());
-        for (Range range : ranges) {
+        out.list(ranges, range -> {
             out.i64(range.from);
             out.i64(range.to);
-        }
+        });
     }
 
     static EntryRanges read(WireReader in) {

@@ -8,12 +8,11 @@ import io.pbft.protocol.wire.WireReader;
 import io.pbft.protocol.wire.WireWriter;
 import io.pbft.replica.core.Effect;
 import io.pbft.replica.core.Input;
+import java.util.Collections;
 import java.util.List;
 import java.util.Optional;
 import java.util.SortedMap;
-import java.util.function.Consumer;
 import java.util.function.Supplier;
-import java.util.stream.Stream;
 
 /**
  * All effects of a batch outside the core. The replicated state contains a digest of this encoding, so a change needs a
@@ -33,16 +32,16 @@ public record BatchOutcome(
 
     public OutcomeRecord encode(Effect.Execute batch) {
         return OutcomeRecord.of(batch.seq(), batch.parentOutcome(), batch.seed(), out -> {
-            putAll(out, executed.results(), result -> putResult(out, result));
+            out.list(executed.results(), result -> putResult(out, result));
             out.u32(executed.featureLevel());
-            putAll(out, executed.timers(), timer -> {
+            out.list(executed.timers(), timer -> {
                 out.i64(timer.deadlineMillis());
                 out.bytes(timer.operation());
                 putResult(out, timer.result());
             });
             out.i64(executed.nextTimerMillis());
-            putAll(out, executed.deferredCalls(), out::u32);
-            putAll(out, calls, call -> {
+            out.list(executed.deferredCalls(), out::u32);
+            out.list(calls, call -> {
                 out.i64(call.position());
                 KeptState.putChanges(out, call.writes());
             });
@@ -69,7 +68,7 @@ public record BatchOutcome(
     private static void putResult(WireWriter out, Input.Result result) {
         out.raw(result.outcome().code());
         out.bytes(result.content());
-        putAll(out, result.events(), event -> {
+        out.list(result.events(), event -> {
             out.bytes(event.key());
             out.bytes(event.body());
         });
@@ -85,14 +84,7 @@ public record BatchOutcome(
         return in.bytes("content", in.remaining()).compact();
     }
 
-    private static <T> void putAll(WireWriter out, List<T> elements, Consumer<T> writer) {
-        out.u32(elements.size());
-        elements.forEach(writer);
-    }
-
     private static <T> List<T> readAll(WireReader in, Supplier<T> reader) {
-        return Stream.generate(reader)
-                .limit(in.elementCount("list", Integer.MAX_VALUE, 1))
-                .toList();
+        return Collections.unmodifiableList(in.list("list", Integer.MAX_VALUE, 1, reader));
     }
 }

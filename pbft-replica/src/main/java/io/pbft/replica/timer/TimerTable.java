@@ -17,7 +17,6 @@ import io.pbft.replica.Operation;
 import java.nio.ByteBuffer;
 import java.nio.CharBuffer;
 import java.nio.charset.StandardCharsets;
-import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
 import java.util.OptionalInt;
@@ -79,8 +78,7 @@ public final class TimerTable {
             out.bool(failed);
             out.i64(timeMillis);
             out.bool(rights.readOnly());
-            out.u32(rights.prefixes().size());
-            rights.prefixes().forEach(out::bytes);
+            out.list(rights.prefixes(), out::bytes);
             out.bytes(content);
             return out.toBytes();
         }
@@ -90,11 +88,8 @@ public final class TimerTable {
             boolean failed = in.bool("failed");
             long timeMillis = in.i64("timeMillis");
             boolean readOnly = in.bool("readOnly");
-            int count = in.elementCount("prefixes", bytes.size(), Integer.BYTES);
-            List<Bytes> prefixes = new ArrayList<>(count);
-            for (int i = 0; i < count; i++) {
-                prefixes.add(in.bytes("prefix", Limits.KEY_BYTES_MAX));
-            }
+            List<Bytes> prefixes =
+                    in.list("prefixes", bytes.size(), Integer.BYTES, () -> in.bytes("prefix", Limits.KEY_BYTES_MAX));
             return new Entry(
                     failed, timeMillis, new Rights(readOnly, prefixes), in.bytes("content", Limits.VALUE_BYTES_MAX));
         }

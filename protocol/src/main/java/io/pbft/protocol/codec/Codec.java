@@ -316,7 +316,7 @@ public final class Codec {
                 decision.batch().put(out);
             }
             case STABLE_PROOF -> StatementCodec.putCheckpointCertificate(out, ((StableProof) message).certificate());
-            case BATCH_FETCH -> putDigests(out, ((BatchFetch) message).digests());
+            case BATCH_FETCH -> out.list(((BatchFetch) message).digests(), out::digest);
             case BATCH_BODY -> ((BatchBody) message).batch().put(out);
             case STATE_FETCH -> putStateFetch(out, (StateFetch) message);
             case STATE_NODES -> putStateNodes(out, (StateNodes) message);
@@ -409,21 +409,11 @@ public final class Codec {
     private static void putOutline(WireWriter out, Outline outline) {
         StatementCodec.putSigned(out, outline.prePrepare());
         outline.partialBatch().put(out);
-        putDigests(out, outline.omittedDigests());
-    }
-
-    private static void putDigests(WireWriter out, List<Digest> digests) {
-        out.u32(digests.size());
-        digests.forEach(out::digest);
+        out.list(outline.omittedDigests(), out::digest);
     }
 
     private static List<Digest> readDigests(WireReader in, int max) {
-        int count = in.elementCount("digests", max, Digest.SIZE);
-        List<Digest> digests = new ArrayList<>(count);
-        for (int i = 0; i < count; i++) {
-            digests.add(in.digest("digest"));
-        }
-        return digests;
+        return in.list("digests", max, Digest.SIZE, () -> in.digest("digest"));
     }
 
     // Replies
@@ -540,28 +530,23 @@ public final class Codec {
 
     private static void putStateFetch(WireWriter out, StateFetch fetch) {
         out.i64(fetch.seq());
-        out.u32(fetch.paths().size());
-        fetch.paths().forEach(out::bytes);
+        out.list(fetch.paths(), out::bytes);
     }
 
     private static StateFetch readStateFetch(WireReader in) {
         long seq = in.i64("seq");
-        int count = in.elementCount("paths", Limits.STATE_NODES_MAX, Integer.BYTES);
-        List<Bytes> paths = new ArrayList<>(count);
-        for (int i = 0; i < count; i++) {
-            paths.add(in.bytes("path", Limits.STATE_PATH_BYTES_MAX));
-        }
+        List<Bytes> paths = in.list(
+                "paths", Limits.STATE_NODES_MAX, Integer.BYTES, () -> in.bytes("path", Limits.STATE_PATH_BYTES_MAX));
         return new StateFetch(seq, paths);
     }
 
     private static void putStateNodes(WireWriter out, StateNodes nodes) {
         out.i64(nodes.seq());
         out.bool(nodes.available());
-        out.u32(nodes.nodes().size());
-        for (Node node : nodes.nodes()) {
+        out.list(nodes.nodes(), node -> {
             out.bytes(node.path());
             out.bytes(node.content());
-        }
+        });
     }
 
     private static StateNodes readStateNodes(WireReader in) {

@@ -54,11 +54,10 @@ final class EventsCodec {
         out.i64(events.nonce());
         out.raw(events.availability().code());
         put(out, events.upTo());
-        out.u32(events.marks().size());
-        for (ChainMark mark : events.marks()) {
+        out.list(events.marks(), mark -> {
             put(out, mark.position());
             out.digest(mark.digest());
-        }
+        });
         out.bool(events.content().isPresent());
         events.content().ifPresent(out::bytes);
     }

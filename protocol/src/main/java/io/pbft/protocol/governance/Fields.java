@@ -11,7 +11,6 @@ import io.pbft.protocol.membership.Registration;
 import io.pbft.protocol.service.JarVersion;
 import io.pbft.protocol.wire.WireReader;
 import io.pbft.protocol.wire.WireWriter;
-import java.util.ArrayList;
 import java.util.List;
 import java.util.function.Consumer;
 import java.util.function.Function;
@@ -88,8 +87,7 @@ final class Fields {
             } else if (value instanceof Grant grant) {
                 grant.put(out);
             } else if (value instanceof Rights rights) {
-                out.u32(rights.prefixes().size());
-                rights.prefixes().forEach(out::bytes);
+                out.list(rights.prefixes(), out::bytes);
                 out.bool(rights.readOnly());
             } else {
                 ((ClientRecord) value).put(out);
@@ -120,11 +118,7 @@ final class Fields {
     }
 
     static <T> List<T> list(WireReader in, int countMax, Function<WireReader, T> reader) {
-        List<T> elements = new ArrayList<>();
-        for (int left = in.elementCount("list", countMax, 1); left > 0; left--) {
-            elements.add(reader.apply(in));
-        }
-        return elements;
+        return in.list("list", countMax, 1, () -> reader.apply(in));
     }
 
     static Bytes encode(Consumer<WireWriter> writer) {

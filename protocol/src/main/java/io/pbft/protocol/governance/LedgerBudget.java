@@ -26,8 +26,7 @@ public record LedgerBudget(String organization, long bytesPerDay, long usedBytes
     @ApiStatus.Internal
     @SuppressWarnings("exports")
     public static void putAll(WireWriter out, List<LedgerBudget> budgets) {
-        out.u32(budgets.size());
-        budgets.forEach(budget -> Fields.put(out, budget.organization, budget.bytesPerDay, budget.usedBytes));
+        out.list(budgets, budget -> Fields.put(out, budget.organization, budget.bytesPerDay, budget.usedBytes));
     }
 
     /** Internal. Decodes the result of {@link #putAll}. */

@@ -6,7 +6,6 @@ import io.pbft.protocol.MalformedMessage;
 import io.pbft.protocol.MalformedMessage.Reason;
 import io.pbft.protocol.wire.WireReader;
 import io.pbft.protocol.wire.WireWriter;
-import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
 
@@ -71,11 +70,10 @@ public sealed interface KvResult {
         } else if (this instanceof Entries entries) {
             out.u8(6);
             out.bool(entries.more());
-            out.u32(entries.entries().size());
-            for (Entry entry : entries.entries()) {
+            out.list(entries.entries(), entry -> {
                 out.bytes(entry.key());
                 out.bytes(entry.value());
-            }
+            });
         }
         return out.toBytes();
     }
@@ -107,12 +105,11 @@ public sealed interface KvResult {
 
     private static Entries readEntries(WireReader in) {
         boolean more = in.bool("more");
-        int count = in.elementCount("entries", KvOperation.SCAN_ENTRIES_MAX, 2 * Integer.BYTES);
-        List<Entry> entries = new ArrayList<>(count);
-        for (int i = 0; i < count; i++) {
-            entries.add(
-                    new Entry(in.bytes("key", Limits.KEY_BYTES_MAX), in.bytes("value", KvOperation.VALUE_BYTES_MAX)));
-        }
+        List<Entry> entries = in.list(
+                "entries",
+                KvOperation.SCAN_ENTRIES_MAX,
+                2 * Integer.BYTES,
+                () -> new Entry(in.bytes("key", Limits.KEY_BYTES_MAX), in.bytes("value", KvOperation.VALUE_BYTES_MAX)));
         return new Entries(entries, more);
     }
 }

@@ -14,7 +14,6 @@ import io.pbft.protocol.governance.Identities;
 import io.pbft.protocol.governance.LedgerBudget;
 import io.pbft.protocol.wire.WireReader;
 import io.pbft.protocol.wire.WireWriter;
-import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
 
@@ -172,8 +171,7 @@ public sealed interface AdminResult {
             out.u8(2);
             out.i64(page.configuration());
             out.u32(page.requiredApprovals());
-            out.u32(page.registrations().size());
-            page.registrations().forEach(each -> each.put(out));
+            out.list(page.registrations(), each -> each.put(out));
             out.bool(page.hasMore());
         } else if (this instanceof ChangeProof proof) {
             out.u8(3);
@@ -194,20 +192,17 @@ public sealed interface AdminResult {
             out.i64(status.boundary());
             out.bool(status.waitingPlan().isPresent());
             status.waitingPlan().ifPresent(plan -> plan.put(out));
-            out.u32(status.readyLearners().size());
-            status.readyLearners().forEach(out::u8);
+            out.list(status.readyLearners(), out::u8);
         } else if (this instanceof TimerPage page) {
             out.u8(6);
-            out.u32(page.timers().size());
-            page.timers().forEach(timer -> timer.put(out));
+            out.list(page.timers(), timer -> timer.put(out));
             out.bytes(page.nextKey());
         } else if (this instanceof Settings settings) {
             out.u8(7);
             settings.settings().put(out);
         } else if (this instanceof QuotaPage page) {
             out.u8(8);
-            out.u32(page.quotas().size());
-            page.quotas().forEach(quota -> quota.put(out));
+            out.list(page.quotas(), quota -> quota.put(out));
             out.bool(page.hasMore());
         } else if (this instanceof LedgerBudgets list) {
             out.u8(9);
@@ -218,8 +213,7 @@ public sealed interface AdminResult {
         } else if (this instanceof Reservations page) {
             out.u8(11);
             page.identities().put(out);
-            out.u32(page.keys().size());
-            page.keys().forEach(key -> Registration.putKey(out, key));
+            out.list(page.keys(), key -> Registration.putKey(out, key));
             out.bool(page.hasMore());
         }
         return out.toBytes();
@@ -273,49 +267,31 @@ public sealed interface AdminResult {
     }
 
     private static List<Integer> readReadyLearners(WireReader in) {
-        int count = in.elementCount("ready", Limits.REPLICAS_MAX, 1);
-        List<Integer> ready = new ArrayList<>(count);
-        for (int i = 0; i < count; i++) {
-            ready.add(in.u8("ready", Limits.REPLICAS_MAX - 1));
-        }
-        return ready;
+        return in.list("ready", Limits.REPLICAS_MAX, 1, () -> in.u8("ready", Limits.REPLICAS_MAX - 1));
     }
 
     private static TimerPage readTimers(WireReader in) {
-        int count = in.elementCount("timers", Integer.MAX_VALUE, Long.BYTES);
-        List<TimerInfo> timers = new ArrayList<>(count);
-        for (int i = 0; i < count; i++) {
-            timers.add(TimerInfo.read(in));
-        }
+        List<TimerInfo> timers = in.list("timers", Integer.MAX_VALUE, Long.BYTES, () -> TimerInfo.read(in));
         return new TimerPage(timers, in.bytes("next", Limits.KEY_BYTES_MAX));
     }
 
     private static Reservations readReservations(WireReader in) {
         Identities identities = Identities.read(in);
-        List<PublicKey> keys = new ArrayList<>();
-        for (int left = in.elementCount("keys", Integer.MAX_VALUE, PublicKey.SIZE); left > 0; left--) {
-            keys.add(Registration.readKey(in));
-        }
+        List<PublicKey> keys = in.list("keys", Integer.MAX_VALUE, PublicKey.SIZE, () -> Registration.readKey(in));
         return new Reservations(identities, keys, in.bool("more"));
     }
 
     private static QuotaPage readQuotas(WireReader in) {
-        int count = in.elementCount("quotas", Limits.CLIENTS_MAX, ClientQuota.ENCODED_BYTES);
-        List<ClientQuota> quotas = new ArrayList<>(count);
-        for (int i = 0; i < count; i++) {
-            quotas.add(ClientQuota.read(in));
-        }
+        List<ClientQuota> quotas =
+                in.list("quotas", Limits.CLIENTS_MAX, ClientQuota.ENCODED_BYTES, () -> ClientQuota.read(in));
         return new QuotaPage(quotas, in.bool("more"));
     }
 
     private static RegistrationPage readRegistrationPage(WireReader in) {
         long number = in.i64("number");
         int needed = in.u32("needed", Administrators.MAX);
-        int count = in.elementCount("registered", RegistrationPage.REGISTRATIONS_MAX, 1);
-        List<Registration> registered = new ArrayList<>(count);
-        for (int i = 0; i < count; i++) {
-            registered.add(Registration.read(in));
-        }
+        List<Registration> registered =
+                in.list("registered", RegistrationPage.REGISTRATIONS_MAX, 1, () -> Registration.read(in));
         return new RegistrationPage(number, needed, registered, in.bool("more"));
     }
 }

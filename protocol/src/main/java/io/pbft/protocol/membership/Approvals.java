@@ -57,19 +57,17 @@ public final class Approvals {
     }
 
     public static void put(WireWriter out, List<Approval> approvals) {
-        out.u32(approvals.size());
-        for (Approval approval : approvals) {
+        out.list(approvals, approval -> {
             Registration.putKey(out, approval.signerKey());
             out.signature(approval.signature());
-        }
+        });
     }
 
     public static List<Approval> read(WireReader in) {
-        int count = in.elementCount("approvals", Administrators.MAX, PublicKey.SIZE + Signature.SIZE);
-        List<Approval> approvals = new ArrayList<>(count);
-        for (int i = 0; i < count; i++) {
-            approvals.add(new Approval(Registration.readKey(in), in.signature("signature")));
-        }
-        return approvals;
+        return in.list(
+                "approvals",
+                Administrators.MAX,
+                PublicKey.SIZE + Signature.SIZE,
+                () -> new Approval(Registration.readKey(in), in.signature("signature")));
     }
 }

@@ -18,7 +18,6 @@ import io.pbft.protocol.governance.Proposal;
 import io.pbft.protocol.wire.WireReader;
 import io.pbft.protocol.wire.WireWriter;
 import java.nio.charset.StandardCharsets;
-import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
 
@@ -227,13 +226,12 @@ public record Plan(
     }
 
     public static void putReplicas(WireWriter out, List<ReplicaInfo> replicas) {
-        out.u32(replicas.size());
-        for (ReplicaInfo replica : replicas) {
+        out.list(replicas, replica -> {
             out.u8(replica.id());
             out.bytes(Bytes.utf8(replica.host()));
             out.u32(replica.port());
             Registration.putKey(out, replica.publicKey());
-        }
+        });
     }
 
     public static void putParameters(WireWriter out, ProtocolParameters parameters) {
@@ -267,18 +265,19 @@ public record Plan(
         return values;
     }
 
+    private static ReplicaInfo readReplica(WireReader in) {
+        int id = in.u8("id", Limits.REPLICAS_MAX - 1);
+        Bytes host = in.bytes("host", HOST_BYTES_MAX);
+        if (!Bytes.utf8(host.toUtf8()).equals(host)) {
+            throw in.malformed(MalformedMessage.Reason.OUT_OF_RANGE, "host", "UTF-8", host);
+        }
+        return new ReplicaInfo(id, host.toUtf8(), in.u32("port", 65_535), Registration.readKey(in));
+    }
+
     private static Plan read(WireReader in) {
         long era = in.i64("era");
-        int count = in.elementCount("replicas", Limits.REPLICAS_MAX, 1 + 2 * Integer.BYTES + PublicKey.SIZE);
-        List<ReplicaInfo> replicas = new ArrayList<>(count);
-        for (int i = 0; i < count; i++) {
-            int id = in.u8("id", Limits.REPLICAS_MAX - 1);
-            Bytes host = in.bytes("host", HOST_BYTES_MAX);
-            if (!Bytes.utf8(host.toUtf8()).equals(host)) {
-                throw in.malformed(MalformedMessage.Reason.OUT_OF_RANGE, "host", "UTF-8", host);
-            }
-            replicas.add(new ReplicaInfo(id, host.toUtf8(), in.u32("port", 65_535), Registration.readKey(in)));
-        }
+        List<ReplicaInfo> replicas =
+                in.list("replicas", Limits.REPLICAS_MAX, 1 + 2 * Integer.BYTES + PublicKey.SIZE, () -> readReplica(in));
         int[] values = readParameters(in);
         int leader = in.u8("leader", HAS_RECOVERY_FLAG | HAS_CHARTER_FLAG | (Limits.REPLICAS_MAX - 1));
         long validUntilMillis = in.i64("validUntilMillis");

@@ -37,15 +37,13 @@ public record RecoveredBatches(
 
     public void put(WireWriter out) {
         for (List<Summary> batches : List.of(executed, omitted)) {
-            out.u32(batches.size());
-            for (Summary batch : batches) {
+            out.list(batches, batch -> {
                 out.i64(batch.seq());
                 out.digest(batch.digest());
                 out.u32(batch.operations());
-            }
+            });
         }
-        out.u32(entries.size());
-        entries.forEach(entry -> entry.put(out));
+        out.list(entries, entry -> entry.put(out));
         out.i64(lowestView);
     }
 
@@ -62,11 +60,11 @@ public record RecoveredBatches(
     }
 
     private static List<Summary> readSummaries(WireReader in) {
-        List<Summary> batches = new ArrayList<>();
-        for (int left = in.elementCount("batches", Integer.MAX_VALUE, Digest.SIZE); left > 0; left--) {
-            batches.add(new Summary(in.i64("seq"), in.digest("digest"), in.u32("operations", Integer.MAX_VALUE)));
-        }
-        return batches;
+        return in.list(
+                "batches",
+                Integer.MAX_VALUE,
+                Digest.SIZE,
+                () -> new Summary(in.i64("seq"), in.digest("digest"), in.u32("operations", Integer.MAX_VALUE)));
     }
 
     /** Returns a phrase such as "3 operations at sequence numbers 65 to 66", for a list that is not empty. */

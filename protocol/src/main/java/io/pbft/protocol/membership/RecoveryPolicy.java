@@ -5,7 +5,6 @@ import io.pbft.protocol.ClusterConfig.ReplicaInfo;
 import io.pbft.protocol.Limits;
 import io.pbft.protocol.wire.WireReader;
 import io.pbft.protocol.wire.WireWriter;
-import java.util.ArrayList;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Optional;
@@ -122,27 +121,26 @@ public record RecoveryPolicy(int periodSeconds, int keyLifetimeSeconds, List<Age
     void put(WireWriter out) {
         out.u32(periodSeconds);
         out.u32(keyLifetimeSeconds);
-        out.u32(agents.size());
-        for (Agent agent : agents) {
+        out.list(agents, agent -> {
             out.u8(agent.replica());
             Registration.putKey(out, agent.key());
             out.i64(agent.renewedMillis());
-        }
+        });
     }
 
     /** Reads an enabled policy. {@link #NONE} is never encoded, so that every plan has exactly one encoding. */
     static RecoveryPolicy read(WireReader in) {
         int period = in.u32("periodSeconds", Integer.MAX_VALUE);
         int lifetime = in.u32("keyLifetimeSeconds", Integer.MAX_VALUE);
-        int count = in.elementCount("agents", Limits.REPLICAS_MAX, 1 + PublicKey.SIZE + Long.BYTES);
-        if (count == 0) {
+        List<Agent> agents =
+                in.list("agents", Limits.REPLICAS_MAX, 1 + PublicKey.SIZE + Long.BYTES, () -> readAgent(in));
+        if (agents.isEmpty()) {
             throw new IllegalArgumentException("recovery: expected at least one agent");
         }
-        List<Agent> agents = new ArrayList<>(count);
-        for (int i = 0; i < count; i++) {
-            agents.add(new Agent(
-                    in.u8("replica", Limits.REPLICAS_MAX - 1), Registration.readKey(in), in.i64("renewedMillis")));
-        }
         return new RecoveryPolicy(period, lifetime, agents);
+    }
+
+    private static Agent readAgent(WireReader in) {
+        return new Agent(in.u8("replica", Limits.REPLICAS_MAX - 1), Registration.readKey(in), in.i64("renewedMillis"));
     }
 }

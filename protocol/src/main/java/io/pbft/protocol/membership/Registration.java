@@ -7,7 +7,6 @@ import io.pbft.protocol.Administrators;
 import io.pbft.protocol.Rights;
 import io.pbft.protocol.wire.WireReader;
 import io.pbft.protocol.wire.WireWriter;
-import java.util.ArrayList;
 import java.util.List;
 
 /**
@@ -68,8 +67,7 @@ public record Registration(
         putKey(out, key);
         out.bytes(Bytes.utf8(name));
         out.u8((rights.readOnly() ? 1 : 0) | (owner.isEmpty() ? 0 : HAS_OWNER_FLAG));
-        out.u32(rights.prefixes().size());
-        rights.prefixes().forEach(out::bytes);
+        out.list(rights.prefixes(), out::bytes);
         out.bool(active);
         out.i64(configuration);
         if (!owner.isEmpty()) {
@@ -110,11 +108,8 @@ public record Registration(
     }
 
     private static Rights readPermissions(WireReader in, boolean readOnly) {
-        int count = in.elementCount("prefixes", PREFIXES_MAX, Integer.BYTES + 1);
-        List<Bytes> prefixes = new ArrayList<>(count);
-        for (int i = 0; i < count; i++) {
-            prefixes.add(in.bytes("prefix", PREFIX_BYTES_MAX));
-        }
+        List<Bytes> prefixes =
+                in.list("prefixes", PREFIXES_MAX, Integer.BYTES + 1, () -> in.bytes("prefix", PREFIX_BYTES_MAX));
         return new Rights(readOnly, prefixes);
     }
 

@@ -133,10 +133,8 @@ public final class EraProofChain {
     public static Bytes encode(ProofResponse response) {
         WireWriter out = new WireWriter();
         out.u8(RESPONSE_CODE);
-        out.u32(response.proofs().size());
-        response.proofs().forEach(proof -> out.bytes(Bytes.wrap(Codec.encode(proof))));
-        out.u32(response.adminKeyChanges().size());
-        response.adminKeyChanges().forEach(succession -> succession.put(out));
+        out.list(response.proofs(), proof -> out.bytes(Bytes.wrap(Codec.encode(proof))));
+        out.list(response.adminKeyChanges(), succession -> succession.put(out));
         return out.toBytes();
     }
 
@@ -176,12 +174,10 @@ public final class EraProofChain {
             }
             proofs.add(proof);
         }
-        int changes = in.elementCount("successions", BYTES_MAX / Succession.BYTES_MIN, Succession.BYTES_MIN);
-        List<Succession> successions = new ArrayList<>(changes);
+        List<Succession> successions;
         try {
-            for (int i = 0; i < changes; i++) {
-                successions.add(Succession.read(in));
-            }
+            successions = in.list(
+                    "successions", BYTES_MAX / Succession.BYTES_MIN, Succession.BYTES_MIN, () -> Succession.read(in));
         } catch (IllegalArgumentException e) {
             throw new MalformedMessage(Reason.OUT_OF_RANGE, String.valueOf(e.getMessage()));
         }

@@ -49,10 +49,8 @@ public record OutcomeHistory(List<OutcomeRecord> records, List<OutcomeCertificat
     }
 
     public void put(WireWriter out) {
-        out.u32(records.size());
-        records.forEach(record -> out.bytes(record.encoding()));
-        out.u32(certificates.size());
-        certificates.forEach(certificate -> out.bytes(Bytes.wrap(Codec.encode(certificate))));
+        out.list(records, record -> out.bytes(record.encoding()));
+        out.list(certificates, certificate -> out.bytes(Bytes.wrap(Codec.encode(certificate))));
     }
 
     public static OutcomeHistory read(WireReader in) {

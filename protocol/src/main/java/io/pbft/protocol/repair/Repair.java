@@ -7,7 +7,6 @@ import io.pbft.protocol.MalformedMessage;
 import io.pbft.protocol.membership.Approvals;
 import io.pbft.protocol.wire.WireReader;
 import io.pbft.protocol.wire.WireWriter;
-import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
 import java.util.function.Function;
@@ -119,8 +118,7 @@ public record Repair(
         out.digest(clusterId);
         List.of(era, baseSeq, firstDroppedSeq, resumeSeq).forEach(out::i64);
         out.bytes(Bytes.utf8(service));
-        out.u32(batches.size());
-        batches.forEach(out::digest);
+        out.list(batches, out::digest);
         // Without a permission, this byte is the boolean of release 0.6.0.
         out.u8(2 * LOSS_BY_CODE.indexOf(permittedLoss) + (kept.isPresent() ? 1 : 0));
         kept.ifPresent(state -> state.put(out));
@@ -153,10 +151,6 @@ public record Repair(
     }
 
     static <T> List<T> readList(WireReader in, Function<WireReader, T> reader) {
-        List<T> elements = new ArrayList<>();
-        for (int left = in.elementCount("list", Integer.MAX_VALUE, 1); left > 0; left--) {
-            elements.add(reader.apply(in));
-        }
-        return elements;
+        return in.list("list", Integer.MAX_VALUE, 1, () -> reader.apply(in));
     }
 }

@@ -108,19 +108,16 @@ public record RepairFile(
         out.raw(MAGIC);
         out.raw(approved.encode());
         out.bytes(Bytes.wrap(Codec.encode(base)));
-        out.u32(batches.size());
-        for (PreparedBatch prepared : batches.values()) {
+        out.list(batches.values(), prepared -> {
             out.bytes(Bytes.wrap(Codec.encode(prepared.certificate())));
             prepared.batch().put(out);
-        }
-        out.u32(keptEntries.size());
-        for (KeptEntry kept : keptEntries) {
+        });
+        out.list(keptEntries, kept -> {
             out.i64(kept.seq());
             out.i64(kept.timeMillis());
             kept.batch().put(out);
-            out.u32(kept.leaves().size());
-            kept.leaves().forEach(leaf -> out.raw(Codec.encodeLeaf(leaf)));
-        }
+            out.list(kept.leaves(), leaf -> out.raw(Codec.encodeLeaf(leaf)));
+        });
         if (!outcomes.equals(OutcomeHistory.EMPTY)) {
             outcomes.put(out);
         }

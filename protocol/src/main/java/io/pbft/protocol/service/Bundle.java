@@ -5,7 +5,6 @@ import io.pbft.protocol.Limits;
 import io.pbft.protocol.MalformedMessage;
 import io.pbft.protocol.wire.WireReader;
 import io.pbft.protocol.wire.WireWriter;
-import java.util.ArrayList;
 import java.util.List;
 
 /**
@@ -76,18 +75,13 @@ public final class Bundle {
     }
 
     private static void put(List<Bytes> parts, WireWriter out) {
-        out.u32(parts.size());
-        parts.forEach(out::bytes);
+        out.list(parts, out::bytes);
     }
 
     private static List<Bytes> read(Bytes bytes, int partBytesMax) {
         try {
             WireReader in = new WireReader(bytes);
-            int count = in.elementCount("parts", OPERATIONS_MAX, Integer.BYTES);
-            List<Bytes> parts = new ArrayList<>(count);
-            for (int i = 0; i < count; i++) {
-                parts.add(in.bytes("part", partBytesMax));
-            }
+            List<Bytes> parts = in.list("parts", OPERATIONS_MAX, Integer.BYTES, () -> in.bytes("part", partBytesMax));
             in.requireEnd();
             return parts;
         } catch (MalformedMessage e) {

@@ -4,7 +4,6 @@ import io.pbft.crypto.Bytes;
 import io.pbft.crypto.Digest;
 import io.pbft.protocol.wire.WireReader;
 import io.pbft.protocol.wire.WireWriter;
-import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
 import java.util.Set;
@@ -82,18 +81,13 @@ public record JarVersion(String service, int version, Digest digest) {
     @ApiStatus.Internal
     @SuppressWarnings("exports")
     public static void putAll(WireWriter out, List<JarVersion> jars) {
-        out.u32(jars.size());
-        jars.forEach(jar -> jar.put(out));
+        out.list(jars, jar -> jar.put(out));
     }
 
     /** Internal. Decodes the result of {@link #putAll}. */
     @ApiStatus.Internal
     @SuppressWarnings("exports")
     public static List<JarVersion> readAll(WireReader in) {
-        List<JarVersion> jars = new ArrayList<>();
-        for (int left = in.elementCount("jars", SERVICES_MAX, Digest.SIZE); left > 0; left--) {
-            jars.add(read(in));
-        }
-        return jars;
+        return in.list("jars", SERVICES_MAX, Digest.SIZE, () -> read(in));
     }
 }

@@ -5,8 +5,11 @@ import io.pbft.crypto.Digest;
 import io.pbft.crypto.Signature;
 import io.pbft.protocol.MalformedMessage;
 import io.pbft.protocol.MalformedMessage.Reason;
+import java.util.ArrayList;
+import java.util.List;
 import java.util.Objects;
 import java.util.Optional;
+import java.util.function.Supplier;
 
 /**
  * Reads the output of {@link WireWriter} from untrusted bytes. Every count and length is checked against its limit and
@@ -23,6 +26,9 @@ public final class WireReader {
         /** Always share, because the values do not outlive the source. */
         VIEWS
     }
+
+    /** Limits the memory that a false count reserves before the first element turns out to be invalid. */
+    private static final int PREALLOCATED_ELEMENTS_MAX = 1024;
 
     private final Bytes source;
 
@@ -132,6 +138,21 @@ public final class WireReader {
             throw malformed(Reason.TRUNCATED, field, "at most " + remaining() + " more bytes for these", value);
         }
         return value;
+    }
+
+    /**
+     * Reads an {@link #elementCount} and that many elements.
+     *
+     * <p>Release 0.8.0 lacks this method and {@link WireWriter#list}. The built-in services therefore use neither, because a
+     * pinned jar may bundle their classes and must compute the same results on that release.
+     */
+    public <T> List<T> list(String field, int max, int elementBytesMin, Supplier<T> element) {
+        int count = elementCount(field, max, elementBytesMin);
+        List<T> elements = new ArrayList<>(Math.min(count, PREALLOCATED_ELEMENTS_MAX));
+        for (int i = 0; i < count; i++) {
+            elements.add(element.get());
+        }
+        return elements;
     }
 
     public Digest digest(String field) {

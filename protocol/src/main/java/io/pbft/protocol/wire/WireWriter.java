@@ -9,6 +9,7 @@ import java.lang.invoke.VarHandle;
 import java.nio.ByteBuffer;
 import java.nio.ByteOrder;
 import java.util.Arrays;
+import java.util.Collection;
 import java.util.function.Consumer;
 
 /**
@@ -166,6 +167,12 @@ public final class WireWriter {
         ensureCapacity(content.size());
         content.copyTo(buffer, size);
         size += content.size();
+    }
+
+    /** Writes a u32 count, and then calls {@code element} to write each element. See {@link WireReader#list}. */
+    public <T> void list(Collection<T> elements, Consumer<? super T> element) {
+        u32(elements.size());
+        elements.forEach(element);
     }
 
     private void ensureCapacity(int bytes) {

@@ -40,7 +40,7 @@ final class ProofCodec {
             out.bytes(inclusion.operation());
             out.bytes(inclusion.result());
             out.u32(inclusion.leafIndex());
-            putHashes(out, inclusion.leafPath());
+            out.list(inclusion.leafPath(), out::digest);
             putEntryPath(out, inclusion.entryPath());
         } else if (proof instanceof Consistency consistency) {
             out.u8(CONSISTENCY);
@@ -66,12 +66,7 @@ final class ProofCodec {
     private static void putEntryPath(WireWriter out, EntryPath path) {
         path.entry().put(out);
         out.i64(path.index());
-        putHashes(out, path.hashes());
-    }
-
-    private static void putHashes(WireWriter out, List<Digest> hashes) {
-        out.u32(hashes.size());
-        hashes.forEach(out::digest);
+        out.list(path.hashes(), out::digest);
     }
 
     static LedgerProof decode(Bytes content) {
@@ -120,10 +115,6 @@ final class ProofCodec {
     }
 
     private static List<Digest> readHashes(WireReader in) {
-        List<Digest> hashes = new ArrayList<>();
-        for (int left = in.elementCount("hashes", Long.SIZE, Digest.SIZE); left > 0; left--) {
-            hashes.add(in.digest("hash"));
-        }
-        return hashes;
+        return in.list("hashes", Long.SIZE, Digest.SIZE, () -> in.digest("hash"));
     }
 }
