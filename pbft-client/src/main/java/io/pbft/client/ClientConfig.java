@@ -16,6 +16,7 @@ import java.nio.file.Path;
 import java.time.Duration;
 import java.util.OptionalInt;
 import java.util.concurrent.Executor;
+import java.util.function.Consumer;
 
 /**
  * The cluster, identity and limits of a {@link PbftClient}. Instances are immutable; the {@code with} methods return
@@ -236,70 +237,25 @@ public record ClientConfig(
 
     /** Returns a copy with the given {@link #outstandingMax()} and {@link #outstandingBytesMax()}. */
     public ClientConfig withOutstandingMax(int operations, int bytes) {
-        return new ClientConfig(
-                cluster,
-                clientId,
-                privateKey,
-                operations,
-                bytes,
-                whenFull,
-                deadline,
-                closeTimeout,
-                callbacks,
-                listener,
-                spreadBytes,
-                trustedReplica);
+        return with(copy -> {
+            copy.outstandingMax = operations;
+            copy.outstandingBytesMax = bytes;
+        });
     }
 
     /** Returns a copy with the given {@link #whenFull()} behavior. */
     public ClientConfig withWhenFull(WhenFull choice) {
-        return new ClientConfig(
-                cluster,
-                clientId,
-                privateKey,
-                outstandingMax,
-                outstandingBytesMax,
-                choice,
-                deadline,
-                closeTimeout,
-                callbacks,
-                listener,
-                spreadBytes,
-                trustedReplica);
+        return with(copy -> copy.whenFull = choice);
     }
 
     /** Returns a copy with the given {@link #deadline()}. */
     public ClientConfig withDeadline(Duration time) {
-        return new ClientConfig(
-                cluster,
-                clientId,
-                privateKey,
-                outstandingMax,
-                outstandingBytesMax,
-                whenFull,
-                time,
-                closeTimeout,
-                callbacks,
-                listener,
-                spreadBytes,
-                trustedReplica);
+        return with(copy -> copy.deadline = time);
     }
 
     /** Returns a copy with the given {@link #closeTimeout()}. */
     public ClientConfig withCloseTimeout(Duration time) {
-        return new ClientConfig(
-                cluster,
-                clientId,
-                privateKey,
-                outstandingMax,
-                outstandingBytesMax,
-                whenFull,
-                deadline,
-                time,
-                callbacks,
-                listener,
-                spreadBytes,
-                trustedReplica);
+        return with(copy -> copy.closeTimeout = time);
     }
 
     /**
@@ -312,36 +268,12 @@ public record ClientConfig(
      * an {@code ExecutorService} that was shut down, subscriptions end with a {@link ClosedException}.
      */
     public ClientConfig withCallbacks(Executor executor) {
-        return new ClientConfig(
-                cluster,
-                clientId,
-                privateKey,
-                outstandingMax,
-                outstandingBytesMax,
-                whenFull,
-                deadline,
-                closeTimeout,
-                executor,
-                listener,
-                spreadBytes,
-                trustedReplica);
+        return with(copy -> copy.callbacks = executor);
     }
 
     /** Returns a copy with the given {@link #listener()}. */
     public ClientConfig withListener(CallListener other) {
-        return new ClientConfig(
-                cluster,
-                clientId,
-                privateKey,
-                outstandingMax,
-                outstandingBytesMax,
-                whenFull,
-                deadline,
-                closeTimeout,
-                callbacks,
-                other,
-                spreadBytes,
-                trustedReplica);
+        return with(copy -> copy.listener = other);
     }
 
     /**
@@ -354,19 +286,7 @@ public record ClientConfig(
      * @throws ConfigException if the cluster has no administrators, because its replicas may not support the feature
      */
     public ClientConfig withSpreadBytes(int bytes) {
-        return new ClientConfig(
-                cluster,
-                clientId,
-                privateKey,
-                outstandingMax,
-                outstandingBytesMax,
-                whenFull,
-                deadline,
-                closeTimeout,
-                callbacks,
-                listener,
-                bytes,
-                trustedReplica);
+        return with(copy -> copy.spreadBytes = bytes);
     }
 
     /**
@@ -385,19 +305,38 @@ public record ClientConfig(
      * @throws ConfigException if there is no such replica
      */
     public ClientConfig withTrustedReplica(int replica) {
+        return with(copy -> copy.trustedReplica = OptionalInt.of(replica));
+    }
+
+    private ClientConfig with(Consumer<Copy> change) {
+        Copy copy = new Copy();
+        change.accept(copy);
         return new ClientConfig(
                 cluster,
                 clientId,
                 privateKey,
-                outstandingMax,
-                outstandingBytesMax,
-                whenFull,
-                deadline,
-                closeTimeout,
-                callbacks,
-                listener,
-                spreadBytes,
-                OptionalInt.of(replica));
+                copy.outstandingMax,
+                copy.outstandingBytesMax,
+                copy.whenFull,
+                copy.deadline,
+                copy.closeTimeout,
+                copy.callbacks,
+                copy.listener,
+                copy.spreadBytes,
+                copy.trustedReplica);
+    }
+
+    /** A mutable copy of the components that the {@code with} methods change. */
+    private final class Copy {
+        int outstandingMax = outstandingMax();
+        int outstandingBytesMax = outstandingBytesMax();
+        WhenFull whenFull = whenFull();
+        Duration deadline = deadline();
+        Duration closeTimeout = closeTimeout();
+        Executor callbacks = callbacks();
+        CallListener listener = listener();
+        int spreadBytes = spreadBytes();
+        OptionalInt trustedReplica = trustedReplica();
     }
 
     Signer signer() {

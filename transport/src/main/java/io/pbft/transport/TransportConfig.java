@@ -14,6 +14,7 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
 import java.util.TreeMap;
+import java.util.function.Consumer;
 import java.util.stream.Collectors;
 
 /**
@@ -153,32 +154,6 @@ public record TransportConfig(
                 "the one that belongs to the public key registered for " + self);
     }
 
-    /** Creates a configuration without a greeting. */
-    TransportConfig(
-            NodeId self,
-            Bytes privateKey,
-            Optional<InetSocketAddress> listenAddress,
-            Map<NodeId, InetSocketAddress> replicaAddresses,
-            Map<NodeId, PublicKey> keys,
-            Timing timing,
-            AdmissionLimits admission,
-            QueueLimits replicaQueue,
-            QueueLimits clientQueue,
-            int eventLoopCount) {
-        this(
-                self,
-                privateKey,
-                listenAddress,
-                replicaAddresses,
-                keys,
-                timing,
-                admission,
-                replicaQueue,
-                clientQueue,
-                eventLoopCount,
-                Bytes.EMPTY);
-    }
-
     private static void require(boolean holds, String field, String expected) {
         if (!holds) {
             throw new IllegalArgumentException(field + " must be " + expected);
@@ -257,22 +232,12 @@ public record TransportConfig(
                 AdmissionLimits.DEFAULT,
                 QueueLimits.REPLICA_DEFAULT,
                 QueueLimits.CLIENT_DEFAULT,
-                1);
+                1,
+                Bytes.EMPTY);
     }
 
     TransportConfig withTiming(Timing other) {
-        return new TransportConfig(
-                self,
-                privateKey,
-                listenAddress,
-                replicaAddresses,
-                keys,
-                other,
-                admission,
-                replicaQueue,
-                clientQueue,
-                eventLoopCount,
-                greeting);
+        return with(copy -> copy.timing = other);
     }
 
     /** Returns a copy that lets this many processes share a client's key. */
@@ -285,63 +250,49 @@ public record TransportConfig(
     }
 
     TransportConfig withAdmission(AdmissionLimits other) {
-        return new TransportConfig(
-                self,
-                privateKey,
-                listenAddress,
-                replicaAddresses,
-                keys,
-                timing,
-                other,
-                replicaQueue,
-                clientQueue,
-                eventLoopCount,
-                greeting);
+        return with(copy -> copy.admission = other);
     }
 
     TransportConfig withQueues(QueueLimits otherReplicaQueue, QueueLimits otherClientQueue) {
-        return new TransportConfig(
-                self,
-                privateKey,
-                listenAddress,
-                replicaAddresses,
-                keys,
-                timing,
-                admission,
-                otherReplicaQueue,
-                otherClientQueue,
-                eventLoopCount,
-                greeting);
+        return with(copy -> {
+            copy.replicaQueue = otherReplicaQueue;
+            copy.clientQueue = otherClientQueue;
+        });
     }
 
     public TransportConfig withThreads(int other) {
-        return new TransportConfig(
-                self,
-                privateKey,
-                listenAddress,
-                replicaAddresses,
-                keys,
-                timing,
-                admission,
-                replicaQueue,
-                clientQueue,
-                other,
-                greeting);
+        return with(copy -> copy.eventLoopCount = other);
     }
 
     public TransportConfig withGreeting(Bytes other) {
+        return with(copy -> copy.greeting = other);
+    }
+
+    private TransportConfig with(Consumer<Copy> change) {
+        Copy copy = new Copy();
+        change.accept(copy);
         return new TransportConfig(
                 self,
                 privateKey,
                 listenAddress,
                 replicaAddresses,
                 keys,
-                timing,
-                admission,
-                replicaQueue,
-                clientQueue,
-                eventLoopCount,
-                other);
+                copy.timing,
+                copy.admission,
+                copy.replicaQueue,
+                copy.clientQueue,
+                copy.eventLoopCount,
+                copy.greeting);
+    }
+
+    /** A mutable copy of the components that the {@code with} methods change. */
+    private final class Copy {
+        Timing timing = timing();
+        AdmissionLimits admission = admission();
+        QueueLimits replicaQueue = replicaQueue();
+        QueueLimits clientQueue = clientQueue();
+        int eventLoopCount = eventLoopCount();
+        Bytes greeting = greeting();
     }
 
     /** Returns whether this node dials {@code peer}. A member dials lesser replicas, and a non-member dials all. */

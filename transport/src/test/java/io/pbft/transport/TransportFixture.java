@@ -62,7 +62,8 @@ final class TransportFixture implements AutoCloseable {
                 TransportConfig.AdmissionLimits.DEFAULT,
                 TransportConfig.QueueLimits.REPLICA_DEFAULT,
                 TransportConfig.QueueLimits.CLIENT_DEFAULT,
-                1);
+                1,
+                Bytes.EMPTY);
     }
 
     Transport start(NodeId self, FrameHandler handler) {

@@ -81,112 +81,48 @@ public record ServerOptions(
     }
 
     public ServerOptions withRejoin(boolean other) {
-        return new ServerOptions(
-                other,
-                verifierThreads,
-                scrub,
-                onHalt,
-                corruption,
-                listen,
-                admin,
-                ownProcess,
-                networkThreads,
-                replyThreads);
+        return with(copy -> copy.rejoin = other);
     }
 
     public ServerOptions withVerifierThreads(int other) {
-        return new ServerOptions(
-                rejoin, other, scrub, onHalt, corruption, listen, admin, ownProcess, networkThreads, replyThreads);
+        return with(copy -> copy.verifierThreads = other);
     }
 
     public ServerOptions withScrub(Duration other) {
-        return new ServerOptions(
-                rejoin,
-                verifierThreads,
-                other,
-                onHalt,
-                corruption,
-                listen,
-                admin,
-                ownProcess,
-                networkThreads,
-                replyThreads);
+        return with(copy -> copy.scrub = other);
     }
 
     public ServerOptions withOnHalt(Consumer<Throwable> other) {
-        return new ServerOptions(
-                rejoin,
-                verifierThreads,
-                scrub,
-                other,
-                corruption,
-                listen,
-                admin,
-                ownProcess,
-                networkThreads,
-                replyThreads);
+        return with(copy -> copy.onHalt = other);
     }
 
     public ServerOptions withCorruption(Corruption other) {
-        return new ServerOptions(
-                rejoin,
-                verifierThreads,
-                scrub,
-                onHalt,
-                Optional.of(other),
-                listen,
-                admin,
-                ownProcess,
-                networkThreads,
-                replyThreads);
+        return with(copy -> copy.corruption = Optional.of(other));
     }
 
     /** Returns a copy that binds the given address; see {@link #listen()}. */
     public ServerOptions withListen(InetSocketAddress other) {
-        return new ServerOptions(
-                rejoin,
-                verifierThreads,
-                scrub,
-                onHalt,
-                corruption,
-                Optional.of(other),
-                admin,
-                ownProcess,
-                networkThreads,
-                replyThreads);
+        return with(copy -> copy.listen = Optional.of(other));
     }
 
     /** Returns a copy that also serves the admin endpoint on the given address; see {@link #admin()}. */
     public ServerOptions withAdmin(InetSocketAddress other) {
-        return new ServerOptions(
-                rejoin,
-                verifierThreads,
-                scrub,
-                onHalt,
-                corruption,
-                listen,
-                Optional.of(other),
-                ownProcess,
-                networkThreads,
-                replyThreads);
+        return with(copy -> copy.admin = Optional.of(other));
     }
 
     /** Returns a copy with the given value of {@link #ownProcess()}. */
     public ServerOptions withOwnProcess(boolean other) {
-        return new ServerOptions(
-                rejoin, verifierThreads, scrub, onHalt, corruption, listen, admin, other, networkThreads, replyThreads);
+        return with(copy -> copy.ownProcess = other);
     }
 
     /** Returns a copy with the given number of {@link #networkThreads()}. */
     public ServerOptions withNetworkThreads(int other) {
-        return new ServerOptions(
-                rejoin, verifierThreads, scrub, onHalt, corruption, listen, admin, ownProcess, other, replyThreads);
+        return with(copy -> copy.networkThreads = other);
     }
 
     /** Returns a copy with the given number of {@link #replyThreads()}. */
     public ServerOptions withReplyThreads(int other) {
-        return new ServerOptions(
-                rejoin, verifierThreads, scrub, onHalt, corruption, listen, admin, ownProcess, networkThreads, other);
+        return with(copy -> copy.replyThreads = other);
     }
 
     /** Returns a copy with the default thread counts of a machine with {@code cpus} CPUs. */
@@ -194,6 +130,36 @@ public record ServerOptions(
         return withVerifierThreads(cpus > 2 ? Math.max(2, share(cpus, 2)) : 0)
                 .withNetworkThreads(share(cpus, 4))
                 .withReplyThreads(share(cpus, 8));
+    }
+
+    private ServerOptions with(Consumer<Copy> change) {
+        Copy copy = new Copy();
+        change.accept(copy);
+        return new ServerOptions(
+                copy.rejoin,
+                copy.verifierThreads,
+                copy.scrub,
+                copy.onHalt,
+                copy.corruption,
+                copy.listen,
+                copy.admin,
+                copy.ownProcess,
+                copy.networkThreads,
+                copy.replyThreads);
+    }
+
+    /** A mutable copy of the components that the {@code with} methods change. */
+    private final class Copy {
+        boolean rejoin = rejoin();
+        int verifierThreads = verifierThreads();
+        Duration scrub = scrub();
+        Consumer<Throwable> onHalt = onHalt();
+        Optional<Corruption> corruption = corruption();
+        Optional<InetSocketAddress> listen = listen();
+        Optional<InetSocketAddress> admin = admin();
+        boolean ownProcess = ownProcess();
+        int networkThreads = networkThreads();
+        int replyThreads = replyThreads();
     }
 
     private static int share(int cpus, int divisor) {
