@@ -43,16 +43,6 @@ public record Predecessor(
         }
     }
 
-    /** Creates a predecessor that ends at its checkpoint. */
-    public Predecessor(
-            Digest clusterId,
-            CheckpointCertificate checkpoint,
-            long foundedMillis,
-            Digest initialRoot,
-            List<Approval> approvals) {
-        this(clusterId, checkpoint, foundedMillis, initialRoot, approvals, RecoveredBatches.NONE);
-    }
-
     /** Returns the last sequence number of the old cluster whose effects the successor has. */
     public long lastSeq() {
         return recovered.lastSeq(checkpoint.seq());

@@ -13,6 +13,7 @@ import io.pbft.protocol.message.PrePrepare;
 import io.pbft.protocol.message.Prepare;
 import io.pbft.protocol.message.PreparedBatch;
 import io.pbft.protocol.message.PreparedCertificate;
+import io.pbft.protocol.repair.OutcomeHistory;
 import io.pbft.protocol.repair.Repair;
 import io.pbft.protocol.repair.RepairFile;
 import io.pbft.protocol.service.Service;
@@ -132,7 +133,7 @@ class OutcomeSimulationTest {
         long end = first.repair().resumeSeq() + 1;
         Repair second = new Repair(
                 cluster.genesis.clusterId(), 0, 0, seq + 1, end, "", RepairFile.digests(0, batches), Optional.empty());
-        RepairFile data = new RepairFile(first.approved(), first.base(), batches, List.of());
+        RepairFile data = new RepairFile(first.approved(), first.base(), batches, List.of(), OutcomeHistory.EMPTY);
 
         assertThat(new RecoveryOperator(cluster, new Random(1))
                         .history(2)

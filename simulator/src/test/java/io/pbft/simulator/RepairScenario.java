@@ -13,6 +13,7 @@ import io.pbft.protocol.membership.FeatureLevel;
 import io.pbft.protocol.membership.JarRules;
 import io.pbft.protocol.message.PreparedBatch;
 import io.pbft.protocol.repair.ApprovedRepair;
+import io.pbft.protocol.repair.OutcomeHistory;
 import io.pbft.protocol.repair.Repair;
 import io.pbft.protocol.repair.RepairFile;
 import io.pbft.protocol.service.Service;
@@ -254,7 +255,7 @@ public final class RepairScenario {
         requireRejected(1, vary(valid, SERVICE, toWindowEnd), "a repair that ends at a regular checkpoint");
 
         // The Byzantine replica prepares a repair that would drop acknowledged writes without listing them.
-        RepairFile empty = new RepairFile(valid.approved(), valid.base(), Map.of(), List.of());
+        RepairFile empty = new RepairFile(valid.approved(), valid.base(), Map.of(), List.of(), OutcomeHistory.EMPTY);
         Repair silent = new Repair(
                 repair.clusterId(),
                 0,
@@ -283,7 +284,8 @@ public final class RepairScenario {
                             valid.approved(),
                             valid.base(),
                             valid.batches(),
-                            valid.keptEntries().subList(1, valid.keptEntries().size())));
+                            valid.keptEntries().subList(1, valid.keptEntries().size()),
+                            OutcomeHistory.EMPTY));
             cluster.sleep(500);
             require(cluster.signed(2, repair.resumeSeq()).isEmpty(), "a replica signs a kept state without its ledger");
         } else if (!confirmsOutcomes && cluster.repliedSeqs[2] > Math.max(repair.baseSeq(), cluster.registrationSeq)) {

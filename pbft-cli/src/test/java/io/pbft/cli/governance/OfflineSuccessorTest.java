@@ -13,6 +13,7 @@ import io.pbft.protocol.ClusterConfig;
 import io.pbft.protocol.Predecessor;
 import io.pbft.protocol.ProtocolParameters;
 import io.pbft.protocol.governance.Genesis;
+import io.pbft.protocol.membership.RecoveredBatches;
 import io.pbft.replica.ledger.replay.ReplayBackup;
 import io.pbft.support.text.Json;
 import java.io.IOException;
@@ -85,8 +86,8 @@ class OfflineSuccessorTest {
     @Test
     void reviewWarnsOfAGenesisThatIsDatedBeforeItsBackup() throws Exception {
         Predecessor named = genesis.era().predecessor().orElseThrow();
-        Predecessor backdated =
-                new Predecessor(named.clusterId(), named.checkpoint(), 0, named.initialRoot(), List.of());
+        Predecessor backdated = new Predecessor(
+                named.clusterId(), named.checkpoint(), 0, named.initialRoot(), List.of(), RecoveredBatches.NONE);
 
         assertThat(review(mail(Genesis.succeed(genesis, genesis.parameters(), backdated)
                         .toJson())))

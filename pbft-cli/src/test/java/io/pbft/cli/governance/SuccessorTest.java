@@ -28,6 +28,7 @@ import io.pbft.etcd.store.EtcdMachine;
 import io.pbft.protocol.ClusterConfig;
 import io.pbft.protocol.Predecessor;
 import io.pbft.protocol.governance.Genesis;
+import io.pbft.protocol.membership.RecoveredBatches;
 import io.pbft.protocol.membership.RecoveryPolicy;
 import io.pbft.protocol.message.CheckpointCertificate;
 import io.pbft.protocol.service.Service;
@@ -433,7 +434,12 @@ class SuccessorTest {
     private String approveAltered(ClusterConfig honest, CheckpointCertificate checkpoint, long millis, Digest root)
             throws Exception {
         Predecessor altered = new Predecessor(
-                honest.era().predecessor().orElseThrow().clusterId(), checkpoint, millis, root, List.of());
+                honest.era().predecessor().orElseThrow().clusterId(),
+                checkpoint,
+                millis,
+                root,
+                List.of(),
+                RecoveredBatches.NONE);
         return orgs.fail(
                 "birch1",
                 "genesis approve",

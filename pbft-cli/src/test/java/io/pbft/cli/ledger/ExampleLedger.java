@@ -154,7 +154,7 @@ public final class ExampleLedger {
                 .toList());
         LedgerEntry entry = new LedgerEntry(seq, time(), batch.digest(), tree.root(), tree.size());
         frontier = frontier.append(entry.leafHash());
-        directory.append(entry, new LedgerBody(batch, outcomes));
+        directory.append(entry, new LedgerBody(batch, outcomes, Optional.empty()));
         return this;
     }
 

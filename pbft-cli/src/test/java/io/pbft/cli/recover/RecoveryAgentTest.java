@@ -35,8 +35,8 @@ import io.pbft.replica.server.ReplicaFolder;
 import io.pbft.replica.server.ReplicaStatus;
 import io.pbft.replica.server.files.DurableFile;
 import io.pbft.replica.server.files.ProofFiles;
-import io.pbft.replica.server.status.HealthReport;
 import io.pbft.replica.server.status.ProbeResult;
+import io.pbft.replica.server.testing.HealthReports;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -722,7 +722,7 @@ class RecoveryAgentTest {
         private ProbeResult report(int id, String state, long era, List<Integer> connected) {
             ReplicaStatus status = ReplicaStatus.parse("{\"id\": " + id + ", \"state\": \"" + state + "\", \"era\": "
                     + era + ", \"connectedReplicas\": " + connected + ", \"concerns\": " + concerns + "}");
-            return ProbeResult.of(id, "", new HealthReport(status, true, "", "", 0, 0, List.of()), 0, 0);
+            return ProbeResult.of(id, "", HealthReports.of(status, true, "", "", 0, 0, List.of()), 0, 0);
         }
 
         private Optional<String> problem(int id) {

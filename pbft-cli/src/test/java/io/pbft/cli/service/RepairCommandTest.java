@@ -27,6 +27,7 @@ import io.pbft.protocol.membership.AdminResult;
 import io.pbft.protocol.membership.FeatureLevel;
 import io.pbft.protocol.repair.ApprovedRepair;
 import io.pbft.protocol.repair.KeptState;
+import io.pbft.protocol.repair.OutcomeHistory;
 import io.pbft.protocol.repair.Repair;
 import io.pbft.protocol.repair.RepairFile;
 import io.pbft.protocol.service.Service;
@@ -566,7 +567,8 @@ class RepairCommandTest {
     private void requireReviewToRejectForgeries(RepairFile file) throws IOException {
         assertThat(failure("proposal", "approve", "--dir", dir, withThreshold(file)))
                 .contains("which a service cannot affect");
-        RepairFile withoutEntries = new RepairFile(file.approved(), file.base(), file.batches(), List.of());
+        RepairFile withoutEntries =
+                new RepairFile(file.approved(), file.base(), file.batches(), List.of(), OutcomeHistory.EMPTY);
         assertThat(failure("repair", "prepare", "--dir", dir, "--id", 0, "--from", write(withoutEntries), repair))
                 .contains("do not lead to its kept state");
         RepairFile unknown = keeping(file, new KeptState(file.repair().baseSeq() + 1, Digest.ZERO, Map.of(), Map.of()));
@@ -601,7 +603,12 @@ class RepairCommandTest {
                 old.service(),
                 old.batches(),
                 Optional.of(kept));
-        return new RepairFile(new ApprovedRepair(forged, List.of()), file.base(), file.batches(), file.keptEntries());
+        return new RepairFile(
+                new ApprovedRepair(forged, List.of()),
+                file.base(),
+                file.batches(),
+                file.keptEntries(),
+                OutcomeHistory.EMPTY);
     }
 
     private Path write(RepairFile forged) throws IOException {

@@ -74,12 +74,6 @@ public record Config(
         return era.base().seq() + (behind / interval + (behind % interval == 0 ? 0 : 1)) * interval;
     }
 
-    /** Creates a configuration for a cluster whose clients are not registered in the replicated state. */
-    public Config(
-            int self, Quorum quorum, int clients, ProtocolParameters parameters, List<ExecutionParameters> terms) {
-        this(self, quorum, clients, parameters, terms, GenesisRegistry.NONE);
-    }
-
     /** Creates a configuration whose execution parameters never change. */
     public Config(int self, Quorum quorum, int clients, ProtocolParameters parameters) {
         this(

@@ -87,13 +87,9 @@ public sealed interface Input {
             deferredCalls = List.copyOf(deferredCalls);
         }
 
-        public Executed(long seq, List<Result> results, int featureLevel, List<TimerResult> timers, long nextMillis) {
-            this(seq, results, featureLevel, timers, nextMillis, List.of());
-        }
-
         /** Creates the input of a state without timers. */
         public Executed(long seq, List<Result> results) {
-            this(seq, results, FeatureLevel.BASE, List.of(), NO_TIMER);
+            this(seq, results, FeatureLevel.BASE, List.of(), NO_TIMER, List.of());
         }
     }
 

@@ -12,7 +12,6 @@ import io.pbft.protocol.message.PreparedCertificate;
 import io.pbft.protocol.message.ProposedBatch;
 import io.pbft.protocol.message.Signed;
 import io.pbft.protocol.message.ViewChange;
-import java.util.Collections;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
@@ -34,11 +33,7 @@ public sealed interface Promise {
      * @param heldByBackup for each backup, the digests of the requests that it already has and that can be omitted
      */
     record SendPrePrepare(PrePrepare prePrepare, Batch batch, Map<Integer, Set<Digest>> heldByBackup)
-            implements Promise {
-        public SendPrePrepare(PrePrepare prePrepare, Batch batch) {
-            this(prePrepare, batch, Collections.emptySortedMap());
-        }
-    }
+            implements Promise {}
 
     /**
      * A PREPARE. Its evidence is the PRE-PREPARE with its batch. In a new view the PRE-PREPARE comes from the

@@ -78,40 +78,6 @@ public record Recovered(
         return newViewStable.seq() > stable.seq() ? newViewStable : stable;
     }
 
-    /** Creates an instance that cannot roll back to the last stable checkpoint. */
-    public Recovered(
-            CheckpointCertificate stable,
-            Optional<Signed<NewView>> newView,
-            Optional<Signed<ViewChange>> viewChange,
-            List<ProposedBatch> prePrepares,
-            List<PreparedCertificate> prepared,
-            List<Signed<Prepare>> prepares,
-            List<Signed<Commit>> commits,
-            List<Signed<Checkpoint>> checkpoints,
-            Reservation reserved,
-            long stateSeq,
-            Digest stateRoot,
-            List<StateView.Entry> system,
-            boolean rejoining) {
-        this(
-                stable,
-                newView,
-                viewChange,
-                prePrepares,
-                prepared,
-                prepares,
-                commits,
-                checkpoints,
-                reserved,
-                stateSeq,
-                stateRoot,
-                system,
-                rejoining,
-                false,
-                Optional.empty(),
-                OutcomeHistory.EMPTY);
-    }
-
     /**
      * Returns a copy with the repair that this replica accepted before it restarted, unless the repair belongs to a
      * different era or a stable checkpoint has reached its end. A rejoining replica ignores the repair too. An accepted

@@ -98,11 +98,7 @@ final class OperationRunner {
     private boolean timersChanged;
 
     OperationRunner(StateMachine stateMachine, StateStore store) {
-        this(stateMachine, store, failure -> {});
-    }
-
-    OperationRunner(StateMachine stateMachine, StateStore store, Consumer<OperationFailure> onFailure) {
-        this(stateMachine, store, new ActiveSettings(store, Digest.ZERO), onFailure);
+        this(stateMachine, store, new ActiveSettings(store, Digest.ZERO), failure -> {});
     }
 
     OperationRunner(

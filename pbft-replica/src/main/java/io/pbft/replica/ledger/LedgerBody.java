@@ -47,10 +47,6 @@ public record LedgerBody(Batch batch, List<ReplyLeaf> leaves, Optional<ApprovedR
 
     private record OperationId(int client, long epoch, long number, Digest digest) {}
 
-    public LedgerBody(Batch batch, List<ReplyLeaf> leaves) {
-        this(batch, leaves, Optional.empty());
-    }
-
     /** Only an entry without outcomes can be a repair. */
     static int bytesMax(LedgerEntry entry) {
         return BYTES_MAX + (entry.outcomeCount() == 0 ? Repair.BYTES_MAX : 0);

@@ -68,7 +68,7 @@ class SettledProbesTest {
     /** With ledger budgets, such a replay leaves no trace in the session. */
     @Test
     void omittedReplayGetsNoReplyThatCouldNotBeRepeated() {
-        ClientTable table = new ClientTable(world.parameters, 1);
+        ClientTable table = new ClientTable(ExecutionParameters.of(0, 1, world.parameters));
         table.setFeatureLevel(FeatureLevel.NEWEST);
         table.planOperations(1, world.wallMillis, probe.statement());
         assertThat(table.probeReply(probe.statement(), 0)).as("still executing").isNull();
@@ -78,7 +78,7 @@ class SettledProbesTest {
     /** A faulty client can move its window up to the probe's number. */
     @Test
     void featureLevelDoesNotDecideWhetherAProbeIsExecuted() {
-        ClientTable table = new ClientTable(world.parameters, 1);
+        ClientTable table = new ClientTable(ExecutionParameters.of(0, 1, world.parameters));
         long number = Request.PROBE_NUMBER - 1;
         table.planOperations(
                 1, world.wallMillis, new Request(0, CoreHarness.EPOCH, number, number, -1, List.of(Bytes.EMPTY)));

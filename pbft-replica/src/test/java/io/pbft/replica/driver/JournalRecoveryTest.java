@@ -31,6 +31,7 @@ import io.pbft.replica.core.Promise;
 import io.pbft.replica.core.Recovered;
 import io.pbft.replica.journal.JournalRecovery;
 import io.pbft.replica.journal.PromiseSealer;
+import java.util.Collections;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
@@ -97,8 +98,8 @@ class JournalRecoveryTest {
         DriverFixture bench = DriverFixture.emitting(
                 DriverFixture.IDLE,
                 new Effect.TakeSnapshot(128, Map.of()),
-                bind(new Promise.SendPrePrepare(new PrePrepare(0, 128, D, 0), BATCH)),
-                bind(new Promise.SendPrePrepare(new PrePrepare(0, 129, D, 0), BATCH)));
+                bind(new Promise.SendPrePrepare(new PrePrepare(0, 128, D, 0), BATCH, Collections.emptySortedMap())),
+                bind(new Promise.SendPrePrepare(new PrePrepare(0, 129, D, 0), BATCH, Collections.emptySortedMap())));
         bench.driver.handle(TICK);
         Digest root = bench.store.durableRoot();
         bench.journal.put(List.of(

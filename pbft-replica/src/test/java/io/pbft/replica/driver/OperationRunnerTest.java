@@ -166,7 +166,7 @@ class OperationRunnerTest {
             throw bug;
         });
         List<OperationFailure> failures = new ArrayList<>();
-        new OperationRunner(bank, store, failures::add)
+        new OperationRunner(bank, store, new ActiveSettings(store, Digest.ZERO), failures::add)
                 .run(new Effect.Execute(
                         7, 0, Digest.ZERO, List.of(new Effect.OperationCall(1, Bytes.EMPTY), ACTIVATE), ROOM));
         assertThat(failures)

@@ -45,6 +45,7 @@ import io.pbft.replica.core.replicated.SystemEntry;
 import io.pbft.replica.journal.ReservedVotes;
 import io.pbft.replica.limits.FailureText;
 import java.util.ArrayList;
+import java.util.Collections;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
@@ -56,7 +57,8 @@ class ReplicaDriverTest {
     private static final Batch BATCH = batch(0, 1, "put");
 
     private static Effect propose(long seq) {
-        return new Effect.JournalAndSend(new Promise.SendPrePrepare(new PrePrepare(0, seq, BATCH.digest(), 0), BATCH));
+        return new Effect.JournalAndSend(new Promise.SendPrePrepare(
+                new PrePrepare(0, seq, BATCH.digest(), 0), BATCH, Collections.emptySortedMap()));
     }
 
     private static Effect vouch(long seq) {

@@ -190,7 +190,7 @@ class CompactBodyTest {
                     .map(request -> new Signed<>(request, signature))
                     .toList();
             Batch batch = new Batch(seq, requests);
-            bodies.add(new LedgerBody(batch, List.of()));
+            bodies.add(new LedgerBody(batch, List.of(), Optional.empty()));
             directory.append(new LedgerEntry(seq, seq, batch.digest(), MerkleTree.EMPTY_ROOT, 0), bodies.get(seq - 1));
         }
         return bodies;

@@ -22,6 +22,7 @@ import io.pbft.replica.ledger.files.MemoryLedgerFiles;
 import io.pbft.replica.ledger.testing.SignedHistory;
 import java.util.Collections;
 import java.util.List;
+import java.util.Optional;
 import java.util.stream.IntStream;
 import org.junit.jupiter.api.Test;
 
@@ -75,7 +76,8 @@ class DeferralGrowthTest {
             LedgerEntry entry = driver.execute(batch.digest(), batch).orElseThrow();
             assertThat(entry.outcomeCount()).isPositive();
             executed += entry.outcomeCount();
-            directory.append(entry, new LedgerBody(batch, Collections.nCopies(entry.outcomeCount(), leaf)));
+            directory.append(
+                    entry, new LedgerBody(batch, Collections.nCopies(entry.outcomeCount(), leaf), Optional.empty()));
         }
         directory.sync();
         return new Growth(entries, files.names().stream().mapToLong(files::size).sum());

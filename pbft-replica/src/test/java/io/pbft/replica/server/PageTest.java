@@ -17,6 +17,7 @@ import io.pbft.replica.server.admin.RecentEvents;
 import io.pbft.replica.server.doctor.ClusterHealth;
 import io.pbft.replica.server.status.HealthReport;
 import io.pbft.replica.server.status.ProbeResult;
+import io.pbft.replica.server.testing.HealthReports;
 import java.io.File;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
@@ -109,7 +110,7 @@ class PageTest {
     private static ProbeResult working(int id, String notReady) {
         String status = "{\"id\":" + id + ",\"state\":\"NORMAL\",\"role\":\"backup\",\"lastExecuted\":1234567,"
                 + "\"connectedReplicas\":[0,1,2,3]}";
-        HealthReport news = new HealthReport(
+        HealthReport news = HealthReports.of(
                 ReplicaStatus.parse(status), notReady.isEmpty(), notReady, "1", 0, 1L << 40, List.of());
         return ProbeResult.of(id, "host" + id + ":7000", news, 0, 1);
     }

@@ -44,22 +44,6 @@ public record ReplicaSummary(
         features = List.copyOf(features);
     }
 
-    /** Creates the summary of a replica that reports no optional features. */
-    public ReplicaSummary(boolean serving, Map<String, List<Integer>> services) {
-        this(serving, services, false);
-    }
-
-    /** Creates the summary of a replica of a release before 0.4.0. */
-    public ReplicaSummary(boolean serving, Map<String, List<Integer>> services, boolean managesTimers) {
-        this(serving, services, managesTimers, NO_SETTINGS);
-    }
-
-    /** Creates the summary of a replica that does not support charters. */
-    public ReplicaSummary(
-            boolean serving, Map<String, List<Integer>> services, boolean managesTimers, long settingsRevision) {
-        this(serving, services, managesTimers, settingsRevision, List.of(), ServiceReport.NONE);
-    }
-
     /** Encodes a status query. */
     public static Bytes encodeQuery(long nonce) {
         return Bytes.wrap(

@@ -56,14 +56,6 @@ public record RepairFile(
         keptEntries = List.copyOf(keptEntries);
     }
 
-    public RepairFile(
-            ApprovedRepair approved,
-            CheckpointCertificate base,
-            Map<Long, PreparedBatch> batches,
-            List<KeptEntry> keptEntries) {
-        this(approved, base, batches, keptEntries, OutcomeHistory.EMPTY);
-    }
-
     /** Returns the value of {@link Repair#batches} for these batches, which must all follow {@code baseSeq}. */
     public static List<Digest> digests(long baseSeq, Map<Long, PreparedBatch> batches) {
         long last = batches.keySet().stream().max(Long::compare).orElse(baseSeq);

@@ -19,14 +19,14 @@ class ReplicaSummaryTest {
     @Test
     void readsServicesInBothFormats() {
         assertThat(decode(NORMAL + ",'versions':{'service':'bank','releases':[1,2]}}", 7))
-                .contains(new ReplicaSummary(true, Map.of("bank", List.of(1, 2))));
+                .contains(summary(true, Map.of("bank", List.of(1, 2))));
         assertThat(decode(NORMAL + ",'versions':{'service':'','services':{'a':[1],'b':[2],'\\u001b':[3]}}}", 7))
-                .contains(new ReplicaSummary(true, Map.of("a", List.of(1), "b", List.of(2))));
+                .contains(summary(true, Map.of("a", List.of(1), "b", List.of(2))));
     }
 
     @Test
     void haltedOrIsolatedReplicaIsNotServing() {
-        ReplicaSummary notServing = new ReplicaSummary(false, Map.of());
+        ReplicaSummary notServing = summary(false, Map.of());
         assertThat(decode("{'status':{'state':'NORMAL','halted':'disk full'}}", 7))
                 .contains(notServing);
         assertThat(decode("{'status':{'state':'NO_QUORUM'}}", 7)).contains(notServing);
@@ -41,5 +41,9 @@ class ReplicaSummaryTest {
         for (String json : List.of("", " ", "null", "[]", "{}", NORMAL)) {
             assertThat(decode(json, 7)).as(json).isEmpty();
         }
+    }
+
+    private static ReplicaSummary summary(boolean serving, Map<String, List<Integer>> services) {
+        return new ReplicaSummary(serving, services, false, ReplicaSummary.NO_SETTINGS, List.of(), ServiceReport.NONE);
     }
 }

@@ -32,7 +32,6 @@ import java.util.function.BiPredicate;
 import java.util.function.LongPredicate;
 import java.util.function.Predicate;
 import java.util.function.Supplier;
-import java.util.stream.IntStream;
 
 /**
  * Verifies every certificate that a correct replica journals or sends. The rules come directly from the paper (OSDI'99,
@@ -62,18 +61,6 @@ final class CertificateCheck {
 
     /** The context for a violation message. It is built lazily because violations are rare. */
     private Supplier<String> violationContext = () -> "";
-
-    /** Creates a checker for a cluster whose batches carry no keys. */
-    CertificateCheck(ViolationCollector findings, int replicas, int checkpointInterval, Predicate<Signed<?>> isSigned) {
-        this(
-                findings,
-                IntStream.range(0, replicas).boxed().toList(),
-                CheckpointCertificate.GENESIS,
-                checkpointInterval,
-                seq -> false,
-                isSigned,
-                (key, statement) -> false);
-    }
 
     /**
      * Creates a checker for one era.

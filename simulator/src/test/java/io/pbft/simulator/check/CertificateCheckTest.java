@@ -37,7 +37,13 @@ class CertificateCheckTest {
 
     private final ViolationCollector findings = new ViolationCollector(() -> 0);
     private final CertificateCheck certificates = new CertificateCheck(
-            findings, 4, 8, statement -> statement.signature().equals(GOOD));
+            findings,
+            List.of(0, 1, 2, 3),
+            CheckpointCertificate.GENESIS,
+            8,
+            seq -> false,
+            statement -> statement.signature().equals(GOOD),
+            (key, statement) -> false);
 
     private static Signature forged() {
         byte[] bytes = new byte[Signature.SIZE];

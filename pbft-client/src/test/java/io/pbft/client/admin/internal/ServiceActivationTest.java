@@ -13,6 +13,7 @@ import io.pbft.protocol.governance.Descriptor;
 import io.pbft.protocol.governance.Genesis;
 import io.pbft.protocol.membership.FeatureLevel;
 import io.pbft.protocol.membership.ReplicaSummary;
+import io.pbft.protocol.membership.ServiceReport;
 import java.util.List;
 import java.util.Map;
 import java.util.stream.IntStream;
@@ -33,10 +34,10 @@ class ServiceActivationTest {
 
     private void checkWithOneOldReplica(boolean secondServes) {
         Map<Integer, ReplicaSummary> summaries = Map.of(
-                0, new ReplicaSummary(true, Map.of()),
-                1, new ReplicaSummary(secondServes, UPGRADED),
-                2, new ReplicaSummary(true, UPGRADED),
-                3, new ReplicaSummary(true, UPGRADED));
+                0, summary(true, Map.of()),
+                1, summary(secondServes, UPGRADED),
+                2, summary(true, UPGRADED),
+                3, summary(true, UPGRADED));
         new ServiceActivation(null, FeatureLevel.SERVICE, consortium, summaries, Map.of())
                 .requireInstalled(3, 4, "cannot activate");
     }
@@ -48,5 +49,9 @@ class ServiceActivationTest {
 
     private static PublicKey key(String name) {
         return new Ed25519().signer(Digest.of(Bytes.utf8(name)).toBytes()).publicKey();
+    }
+
+    private static ReplicaSummary summary(boolean serving, Map<String, List<Integer>> services) {
+        return new ReplicaSummary(serving, services, false, ReplicaSummary.NO_SETTINGS, List.of(), ServiceReport.NONE);
     }
 }

@@ -3,14 +3,18 @@ package io.pbft.client.admin.internal;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.pbft.protocol.membership.ReplicaSummary;
+import io.pbft.protocol.membership.ServiceReport;
 import java.util.List;
 import java.util.Map;
 import org.junit.jupiter.api.Test;
 
 class SettingsChangesTest {
-    private static final ReplicaSummary OLD = new ReplicaSummary(true, Map.of(), true);
-    private static final ReplicaSummary NEW = new ReplicaSummary(true, Map.of(), true, 0);
-    private static final ReplicaSummary CHANGED = new ReplicaSummary(true, Map.of(), true, 1);
+    private static final ReplicaSummary OLD =
+            new ReplicaSummary(true, Map.of(), true, ReplicaSummary.NO_SETTINGS, List.of(), ServiceReport.NONE);
+    private static final ReplicaSummary NEW =
+            new ReplicaSummary(true, Map.of(), true, 0, List.of(), ServiceReport.NONE);
+    private static final ReplicaSummary CHANGED =
+            new ReplicaSummary(true, Map.of(), true, 1, List.of(), ServiceReport.NONE);
 
     private static List<Integer> unconfirmed(Map<Integer, ReplicaSummary> summaries) {
         return SettingsChanges.possiblyOutdatedReplicas(List.of(0, 1, 2, 3), summaries, 1);

@@ -3,12 +3,16 @@ package io.pbft.client.admin.internal;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.pbft.protocol.membership.ReplicaSummary;
+import io.pbft.protocol.membership.ServiceReport;
+import java.util.List;
 import java.util.Map;
 import org.junit.jupiter.api.Test;
 
 class TimerChangesTest {
-    private static final ReplicaSummary NEW = new ReplicaSummary(true, Map.of(), true);
-    private static final ReplicaSummary OLD = new ReplicaSummary(true, Map.of());
+    private static final ReplicaSummary NEW =
+            new ReplicaSummary(true, Map.of(), true, ReplicaSummary.NO_SETTINGS, List.of(), ServiceReport.NONE);
+    private static final ReplicaSummary OLD =
+            new ReplicaSummary(true, Map.of(), false, ReplicaSummary.NO_SETTINGS, List.of(), ServiceReport.NONE);
 
     @Test
     void timerOperationsNeedAQuorumOfNewReplicasAndNoOldOne() {

@@ -164,11 +164,6 @@ public final class ClientTable {
     private final TreeMap<SessionKey, TreeSet<Long>> evictedSessions = new TreeMap<>();
     private final TreeSet<Integer> clientsWithRaisedFloor = new TreeSet<>();
 
-    /** Creates an empty table for at most {@code registered} clients. */
-    public ClientTable(ProtocolParameters parameters, int registered) {
-        this(ExecutionParameters.of(0, registered, parameters));
-    }
-
     public ClientTable(ExecutionParameters executionParameters) {
         this.executionParameters = executionParameters;
         this.resultUsage = new ResultUsage(executionParameters.resultBytesMax(), executionParameters.clients());

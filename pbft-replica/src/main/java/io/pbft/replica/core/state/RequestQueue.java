@@ -177,11 +177,6 @@ public final class RequestQueue {
     private final ClientPacing pacing;
     private long batchCount;
 
-    /** Creates a queue that paces no client. */
-    public RequestQueue() {
-        this(new ClientPacing(1));
-    }
-
     RequestQueue(ClientPacing pacing) {
         this.pacing = pacing;
     }

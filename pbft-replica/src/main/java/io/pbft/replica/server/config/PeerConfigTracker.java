@@ -50,12 +50,10 @@ public final class PeerConfigTracker {
 
     private volatile boolean clientsConfirmed;
 
-    /** Creates a tracker that reads monotonic nanoseconds from {@code nanoTime}. */
-    PeerConfigTracker(int self, ClusterConfig cluster, StoredConfiguration storedConfig, LongSupplier nanoTime) {
-        this(self, cluster, storedConfig, List.of(), nanoTime);
-    }
-
-    /** Creates the tracker of a replica that has loaded services from jars. */
+    /**
+     * @param jars the services that the replica has loaded from jars
+     * @param nanoTime the source of monotonic nanoseconds
+     */
     public PeerConfigTracker(
             int self,
             ClusterConfig cluster,

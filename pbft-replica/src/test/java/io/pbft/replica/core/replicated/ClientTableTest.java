@@ -9,6 +9,7 @@ import io.pbft.crypto.Digest;
 import io.pbft.protocol.Outcome;
 import io.pbft.protocol.message.client.Request;
 import io.pbft.replica.core.CoreHarness;
+import io.pbft.replica.core.ExecutionParameters;
 import io.pbft.replica.core.InvariantViolation;
 import io.pbft.replica.core.ResultBudget;
 import java.util.ArrayList;
@@ -25,7 +26,7 @@ class ClientTableTest {
     private static final long NOW = CoreHarness.START_MILLIS;
     private static final int CLIENTS = 16;
 
-    private ClientTable table = new ClientTable(CoreHarness.PARAMETERS, CLIENTS);
+    private ClientTable table = new ClientTable(ExecutionParameters.of(0, CLIENTS, CoreHarness.PARAMETERS));
     private long seq;
 
     private static long epoch(long millisAgo) {
@@ -260,7 +261,7 @@ class ClientTableTest {
         TreeMap<Bytes, Bytes> stored = new TreeMap<>();
         apply(stored, table.evictIdleAndDrainChanges(NOW));
         int lowered = 64 << 10;
-        table = new ClientTable(CoreHarness.withResultBytesMax(lowered), CLIENTS);
+        table = new ClientTable(ExecutionParameters.of(0, CLIENTS, CoreHarness.withResultBytesMax(lowered)));
         table.load(entries(stored));
         int share = lowered / 2 / CLIENTS;
         assertThat(keep(4, NOW, request(1, epoch(0), 1, 2, 1), share)).containsExactly(Outcome.RESULTS_FULL);
@@ -319,7 +320,7 @@ class ClientTableTest {
     }
 
     private static ClientTable loaded(Map<Bytes, Bytes> stored) {
-        ClientTable table = new ClientTable(CoreHarness.PARAMETERS, CLIENTS);
+        ClientTable table = new ClientTable(ExecutionParameters.of(0, CLIENTS, CoreHarness.PARAMETERS));
         table.load(entries(stored));
         return table;
     }
@@ -329,7 +330,7 @@ class ClientTableTest {
         for (int round = 0; round < 60; round++) {
             Random random = new Random(round);
             TreeMap<Bytes, Bytes> stored = new TreeMap<>();
-            ClientTable lived = new ClientTable(CoreHarness.PARAMETERS, CLIENTS);
+            ClientTable lived = new ClientTable(ExecutionParameters.of(0, CLIENTS, CoreHarness.PARAMETERS));
             ClientTable other = lived;
             TreeMap<Bytes, Bytes> othersStore = new TreeMap<>();
             for (int step = 1; step <= 200; step++) {

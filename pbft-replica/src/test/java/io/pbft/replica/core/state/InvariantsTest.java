@@ -8,6 +8,7 @@ import io.pbft.protocol.message.Batch;
 import io.pbft.protocol.message.CheckpointCertificate;
 import io.pbft.protocol.message.CommitCertificate;
 import io.pbft.protocol.message.PreparedCertificate;
+import io.pbft.protocol.repair.OutcomeHistory;
 import io.pbft.replica.core.CoreHarness;
 import io.pbft.replica.core.Effects;
 import io.pbft.replica.core.Input;
@@ -121,7 +122,10 @@ class InvariantsTest {
                 0,
                 Digest.ZERO,
                 List.of(),
-                false);
+                false,
+                false,
+                Optional.empty(),
+                OutcomeHistory.EMPTY);
         Input input = new Input.WallTime(CoreHarness.START_MILLIS);
         assertThatCode(() -> new Replica(world.config(1), recovered).step(input, new Effects()))
                 .doesNotThrowAnyException();

@@ -10,6 +10,7 @@ import io.pbft.protocol.message.CommitCertificate;
 import io.pbft.protocol.message.NewView;
 import io.pbft.protocol.message.PreparedCertificate;
 import io.pbft.protocol.message.Signed;
+import io.pbft.protocol.repair.OutcomeHistory;
 import io.pbft.replica.core.CoreHarness;
 import io.pbft.replica.core.Effects;
 import io.pbft.replica.core.InvariantViolation;
@@ -67,7 +68,10 @@ class ReplicaStateTest {
                 0,
                 Digest.ZERO,
                 List.of(),
-                true);
+                true,
+                false,
+                Optional.empty(),
+                OutcomeHistory.EMPTY);
         ReplicaState rejoining = CoreHarness.newState(world.config(1), lostDisk);
         assertHalts(
                 "a rejoining replica tried to start a view change", () -> rejoining.startViewChange(1, "test", out));

@@ -8,6 +8,7 @@ import io.pbft.protocol.Outcome;
 import io.pbft.protocol.message.Signed;
 import io.pbft.protocol.message.client.Request;
 import io.pbft.replica.core.CoreHarness;
+import io.pbft.replica.core.ExecutionParameters;
 import io.pbft.replica.core.replicated.ClientTable;
 import java.util.Collections;
 import java.util.List;
@@ -18,8 +19,8 @@ class RequestQueueTest {
     private static final int MANY = 10_000;
 
     private final CoreHarness world = new CoreHarness(4);
-    private final RequestQueue queue = new RequestQueue();
-    private final ClientTable table = new ClientTable(CoreHarness.PARAMETERS, 4);
+    private final RequestQueue queue = new RequestQueue(new ClientPacing(1));
+    private final ClientTable table = new ClientTable(ExecutionParameters.of(0, 4, CoreHarness.PARAMETERS));
 
     private Signed<Request> request(int client, long number) {
         return world.request(client, number, "op");

@@ -7,6 +7,7 @@ import io.pbft.protocol.message.CheckpointCertificate;
 import io.pbft.replica.server.ReplicaStatus;
 import io.pbft.replica.server.disk.CertifiedCheckpoint;
 import io.pbft.replica.server.status.HealthReport;
+import io.pbft.replica.server.testing.HealthReports;
 import java.io.IOException;
 import java.net.Socket;
 import java.nio.charset.StandardCharsets;
@@ -27,7 +28,7 @@ class AdminEndpointTest {
     @BeforeEach
     void open(@TempDir Path directory) throws IOException {
         ReplicaStatus status = ReplicaStatus.parse("{\"id\":0,\"state\":\"NORMAL\"}");
-        HealthReport news = new HealthReport(status, false, "no quorum", "1", 0, 0, List.of());
+        HealthReport news = HealthReports.of(status, false, "no quorum", "1", 0, 0, List.of());
         AdminEndpoint.Sources sources = new AdminEndpoint.Sources(
                 () -> status,
                 () -> "pbft_ready 0\n",

@@ -228,7 +228,7 @@ class StoredConfigurationTest {
     }
 
     private PeerConfigTracker neighbours(ClusterConfig now) {
-        return new PeerConfigTracker(0, now, new StoredConfiguration(folder, now), () -> nanos);
+        return new PeerConfigTracker(0, now, new StoredConfiguration(folder, now), List.of(), () -> nanos);
     }
 
     private static Bytes greetingOf(ClusterConfig other) {

@@ -20,6 +20,7 @@ import io.pbft.protocol.message.ProposedBatch;
 import io.pbft.protocol.message.Signed;
 import io.pbft.protocol.message.StableProof;
 import io.pbft.protocol.message.ViewChange;
+import io.pbft.protocol.repair.OutcomeHistory;
 import io.pbft.replica.core.Recovered;
 import io.pbft.replica.core.Reservation;
 import io.pbft.replica.driver.DriverFixture;
@@ -149,7 +150,10 @@ class LostVoteDetectorTest {
                 nothing.stateSeq(),
                 nothing.stateRoot(),
                 nothing.system(),
-                nothing.rejoining());
+                nothing.rejoining(),
+                false,
+                Optional.empty(),
+                OutcomeHistory.EMPTY);
     }
 
     /** The journal may drop entries that the last NEW-VIEW superseded. */

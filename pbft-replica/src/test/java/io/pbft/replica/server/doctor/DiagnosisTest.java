@@ -11,9 +11,9 @@ import io.pbft.replica.TransferReport;
 import io.pbft.replica.core.Concern;
 import io.pbft.replica.server.DiskStatus;
 import io.pbft.replica.server.ReplicaStatus;
-import io.pbft.replica.server.status.HealthReport;
 import io.pbft.replica.server.status.ProbeResult;
 import io.pbft.replica.server.status.Readiness;
+import io.pbft.replica.server.testing.HealthReports;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
@@ -51,7 +51,7 @@ class DiagnosisTest {
         return ProbeResult.of(
                 status.id(),
                 "host" + status.id(),
-                new HealthReport(status, true, "", "1", 0, freeBytes, List.of()),
+                HealthReports.of(status, true, "", "1", 0, freeBytes, List.of()),
                 clockAhead,
                 2);
     }

@@ -28,6 +28,7 @@ import io.pbft.replica.server.status.ReplacedPrimaries;
 import io.pbft.replica.server.status.ServiceReporter;
 import io.pbft.replica.server.status.SettingsStatus;
 import io.pbft.replica.server.status.Versions;
+import io.pbft.replica.server.testing.HealthReports;
 import io.pbft.replica.service.JarStore;
 import io.pbft.replica.service.PinnedJar;
 import io.pbft.replica.service.Services;
@@ -79,7 +80,7 @@ class FindingTest {
         return ProbeResult.of(
                 id,
                 "host" + id,
-                new HealthReport(ReplicaStatus.parse(whole.replace('\'', '"')), true, "", version, 0, 1L << 40, liars),
+                HealthReports.of(ReplicaStatus.parse(whole.replace('\'', '"')), true, "", version, 0, 1L << 40, liars),
                 0,
                 2);
     }
@@ -201,7 +202,7 @@ class FindingTest {
                         ProbeResult.of(
                                 id,
                                 "host" + id,
-                                new HealthReport(
+                                HealthReports.of(
                                         Diagnosis.status(seen.get(id)), true, "", "1", millis, 1L << 40, List.of()),
                                 0,
                                 2)));
@@ -228,7 +229,7 @@ class FindingTest {
         seen.set(
                 id,
                 ProbeResult.of(
-                        id, "host" + id, new HealthReport(news.status(), true, "", "1", 0, bytes, List.of()), 0, 2));
+                        id, "host" + id, HealthReports.of(news.status(), true, "", "1", 0, bytes, List.of()), 0, 2));
     }
 
     private void usesOfLimit(int id, long percent) {
@@ -279,7 +280,7 @@ class FindingTest {
                 ProbeResult.of(
                         id,
                         "host" + id,
-                        new HealthReport(
+                        HealthReports.of(
                                 news.status(),
                                 true,
                                 "",
@@ -301,7 +302,7 @@ class FindingTest {
     private void bears(int id, AbuseReport nuisances) {
         ReplicaStatus status = Diagnosis.status(seen.get(id));
 
-        HealthReport news = new HealthReport(
+        HealthReport news = HealthReports.of(
                 status, true, "", "1", 0, 1L << 40, List.of(), Versions.VERSION_1_DEFAULTS, List.of(), nuisances);
         seen.set(id, ProbeResult.of(id, "host" + id, news, 0, 2));
     }

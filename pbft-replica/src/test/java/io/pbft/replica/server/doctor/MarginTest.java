@@ -17,8 +17,8 @@ import io.pbft.protocol.proof.Equivocation;
 import io.pbft.replica.server.ReplicaStatus;
 import io.pbft.replica.server.doctor.Margin.Doubt;
 import io.pbft.replica.server.doctor.StopCheck.Answer;
-import io.pbft.replica.server.status.HealthReport;
 import io.pbft.replica.server.status.ProbeResult;
+import io.pbft.replica.server.testing.HealthReports;
 import io.pbft.replica.votes.VoteReport;
 import io.pbft.replica.votes.VoteReport.Observation;
 import io.pbft.replica.votes.VoteReport.Result;
@@ -57,7 +57,7 @@ class MarginTest {
     private ProbeResult olderRelease(int id) {
         ReplicaStatus status = ReplicaStatus.parse("{\"id\":" + id + ",\"state\":\"NORMAL\",\"lastExecuted\":"
                 + LAST_SEQ + ",\"connectedReplicas\":" + cluster.era().members().ids() + "}");
-        return ProbeResult.of(id, "host" + id, new HealthReport(status, true, "", "1", 0, 1L << 40, List.of()), 0, 2);
+        return ProbeResult.of(id, "host" + id, HealthReports.of(status, true, "", "1", 0, 1L << 40, List.of()), 0, 2);
     }
 
     /** Reports {@code result} for the selected observations, or omits them if it is null. All others match. */

@@ -14,6 +14,7 @@ import io.pbft.replica.outcome.BatchOutcome;
 import io.pbft.replica.outcome.DivergentBatch;
 import io.pbft.replica.server.ReplicaStatus;
 import io.pbft.replica.server.status.OutcomeComparison.Fingerprints;
+import io.pbft.replica.server.testing.HealthReports;
 import java.io.IOException;
 import java.util.List;
 import java.util.Optional;
@@ -54,7 +55,7 @@ class OutcomeComparisonTest {
     void ignoresInvalidFingerprintsAndThoseOfOtherBatches() throws IOException {
         Fingerprints other = new Fingerprints(6, List.of(1), List.of());
         assertThat(outcome(0, "a").describeDifference(other)).isEmpty();
-        HealthReport report = new HealthReport(ReplicaStatus.parse("{}"), true, "", "1", 0, 0, List.of());
+        HealthReport report = HealthReports.of(ReplicaStatus.parse("{}"), true, "", "1", 0, 0, List.of());
         Bytes frame = StatusCodec.encodeResponse(1, report, other);
         assertThat(StatusCodec.decodeResponse(frame).orElseThrow().report()).isEqualTo(report);
         assertThat(StatusCodec.decodeFingerprints(frame)).contains(other);

@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.pbft.protocol.Quorum;
 import io.pbft.replica.server.ReplicaStatus;
+import io.pbft.replica.server.testing.HealthReports;
 import java.util.ArrayList;
 import java.util.List;
 import org.junit.jupiter.api.Test;
@@ -22,7 +23,7 @@ class PeerProblemLogTest {
 
     private static ProbeResult clock(long aheadMillis, long roundTripMillis) {
         return ProbeResult.of(
-                2, "c:1", new HealthReport(OWN, true, "", "1", 0, 0, List.of()), aheadMillis, roundTripMillis);
+                2, "c:1", HealthReports.of(OWN, true, "", "1", 0, 0, List.of()), aheadMillis, roundTripMillis);
     }
 
     @Test

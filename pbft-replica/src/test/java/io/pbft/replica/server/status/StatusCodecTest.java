@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.pbft.crypto.Bytes;
 import io.pbft.replica.server.ReplicaStatus;
+import io.pbft.replica.server.testing.HealthReports;
 import java.io.IOException;
 import java.util.List;
 import org.junit.jupiter.api.Test;
@@ -38,7 +39,7 @@ class StatusCodecTest {
     void textOfAResponseCannotAddLines() throws IOException {
         ReplicaStatus status = ReplicaStatus.parse("{\"state\":\"HALTED\",\"halted\":\"disk\\nNothing is wrong.\","
                 + "\"otherConfigurations\":{\"1\":[\"a\\rb\"]}}");
-        Bytes frame = StatusCodec.encodeResponse(1, new HealthReport(status, false, "", "1\u001b[2J", 0, 0, List.of()));
+        Bytes frame = StatusCodec.encodeResponse(1, HealthReports.of(status, false, "", "1\u001b[2J", 0, 0, List.of()));
 
         HealthReport received = StatusCodec.decodeResponse(frame).orElseThrow().report();
 
