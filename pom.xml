@@ -65,7 +65,7 @@
     <!-- A module sets these to compile shared test code with its tests. A test jar would be missing under -DskipTests. -->
     <fixtures.state>none</fixtures.state>
     <fixtures.assembler>none</fixtures.assembler>
-    <fixtures.ledger>none</fixtures.ledger>
+    <fixtures.replica>none</fixtures.replica>
     <!-- The profiles "release" and "central" attach sources and Javadoc earlier, so that they can be signed. -->
     <attach.phase>install</attach.phase>
     <!-- Only the libraries are published. Every other module overrides this. -->
@@ -341,7 +341,7 @@
                 <root>${maven.multiModuleProjectDirectory}/tools/test-logs/java</root>
                 <root>${maven.multiModuleProjectDirectory}/${fixtures.state}</root>
                 <root>${maven.multiModuleProjectDirectory}/${fixtures.assembler}</root>
-                <root>${maven.multiModuleProjectDirectory}/${fixtures.ledger}</root>
+                <root>${maven.multiModuleProjectDirectory}/${fixtures.replica}</root>
               </compileSourceRoots>
               <!-- Tests share packages with the code under test, which the module path forbids. -->
               <useModulePath>false</useModulePath>

@@ -12,7 +12,8 @@
 
   <properties>
     <module.name>io.pbft.audit</module.name>
-    <fixtures.ledger>pbft-replica/src/fixtures/java</fixtures.ledger>
+    <fixtures.replica>pbft-replica/src/fixtures/java</fixtures.replica>
+    <test.jvm.locale>${test.jvm.unusual}</test.jvm.locale>
     <maven.deploy.skip>true</maven.deploy.skip>
   </properties>
 

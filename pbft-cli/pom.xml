@@ -14,7 +14,7 @@
     <module.name>io.pbft.cli</module.name>
     <test.jvm.locale>${test.jvm.unusual}</test.jvm.locale>
     <forkCount>2</forkCount>
-    <fixtures.ledger>pbft-replica/src/fixtures/java</fixtures.ledger>
+    <fixtures.replica>pbft-replica/src/fixtures/java</fixtures.replica>
     <fixtures.assembler>services/guest/src/fixtures/java</fixtures.assembler>
     <maven.deploy.skip>true</maven.deploy.skip>
   </properties>

@@ -14,7 +14,7 @@
     <module.name>io.pbft.replica</module.name>
     <test.jvm.locale>${test.jvm.unusual}</test.jvm.locale>
     <forkCount>2</forkCount>
-    <fixtures.ledger>pbft-replica/src/fixtures/java</fixtures.ledger>
+    <fixtures.replica>pbft-replica/src/fixtures/java</fixtures.replica>
     <fixtures.state>checkpoint/src/fixtures/java</fixtures.state>
     <test.jvm.compiler>${test.jvm.optimizing}</test.jvm.compiler>
   </properties>

@@ -18,6 +18,7 @@ import io.pbft.replica.ledger.files.DiskLedgerFiles;
 import io.pbft.replica.server.ReplicaServer;
 import io.pbft.replica.server.ServerOptions;
 import io.pbft.replica.server.net.FreePorts;
+import io.pbft.replica.testing.FailingDisk;
 import java.io.IOException;
 import java.io.OutputStream;
 import java.nio.channels.FileChannel;

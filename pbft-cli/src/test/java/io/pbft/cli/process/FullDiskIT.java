@@ -9,6 +9,7 @@ import io.pbft.cli.cluster.ClusterDirectory;
 import io.pbft.client.PbftClient;
 import io.pbft.client.kv.KvClient;
 import io.pbft.crypto.Bytes;
+import io.pbft.replica.testing.FailingDisk;
 import io.pbft.support.Exit;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;

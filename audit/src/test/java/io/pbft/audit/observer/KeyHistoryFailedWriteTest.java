@@ -1,11 +1,10 @@
-package io.pbft.cli.observer;
+package io.pbft.audit.observer;
 
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
-import io.pbft.audit.observer.KeyHistory;
-import io.pbft.cli.process.FailingDisk;
 import io.pbft.crypto.Bytes;
+import io.pbft.replica.testing.FailingDisk;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;

@@ -1,4 +1,4 @@
-package io.pbft.cli.service;
+package io.pbft.testing;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
@@ -7,7 +7,6 @@ import com.fasterxml.jackson.databind.ObjectMapper;
 import io.pbft.protocol.service.Query;
 import io.pbft.replica.service.PinnedJar;
 import io.pbft.replica.service.TypedService;
-import io.pbft.testing.InMemoryState;
 import java.io.ByteArrayOutputStream;
 import java.io.PrintWriter;
 import java.io.StringWriter;

@@ -1,8 +1,7 @@
-package io.pbft.cli.recover;
+package io.pbft.replica.server;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.pbft.cli.Eventually;
 import io.pbft.crypto.Bytes;
 import io.pbft.crypto.Digest;
 import io.pbft.crypto.Ed25519;
@@ -18,9 +17,6 @@ import io.pbft.protocol.message.CheckpointCertificate;
 import io.pbft.protocol.message.Signed;
 import io.pbft.protocol.proof.EraProofChain;
 import io.pbft.replica.kv.KvStateMachine;
-import io.pbft.replica.server.NewCluster;
-import io.pbft.replica.server.ReplicaFolder;
-import io.pbft.replica.server.ReplicaServer;
 import io.pbft.replica.server.files.ProofFiles;
 import io.pbft.transport.FrameHandler;
 import io.pbft.transport.InboundConnection;
@@ -33,6 +29,8 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.locks.LockSupport;
 import java.util.stream.IntStream;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Tag;
@@ -68,8 +66,13 @@ class MissedErasTest {
         IntStream.range(0, 3).forEach(id -> serve(first, id));
 
         try (ReplicaServer replica = ReplicaServer.fromDirectory(directory, 3, new KvStateMachine())) {
-            Eventually.holds(
-                    "the replica skips to the last era", () -> replica.status().era() == ERAS);
+            long deadline = System.nanoTime() + TimeUnit.MINUTES.toNanos(5);
+            while (replica.status().era() != ERAS) {
+                assertThat(System.nanoTime() - deadline)
+                        .as("the replica skips to the last era")
+                        .isNegative();
+                LockSupport.parkNanos(TimeUnit.MILLISECONDS.toNanos(20));
+            }
         }
 
         ReplicaFolder folder = ReplicaFolder.of(directory, 3);

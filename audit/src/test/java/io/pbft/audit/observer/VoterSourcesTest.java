@@ -1,9 +1,7 @@
-package io.pbft.cli.observer;
+package io.pbft.audit.observer;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.pbft.audit.observer.VoterSources;
-import io.pbft.cli.ClusterFixture;
 import io.pbft.crypto.Bytes;
 import io.pbft.crypto.Digest;
 import io.pbft.crypto.Ed25519;
@@ -11,6 +9,7 @@ import io.pbft.protocol.Administrators;
 import io.pbft.protocol.ClusterConfig;
 import io.pbft.protocol.Era;
 import io.pbft.protocol.proof.EraProofChain;
+import io.pbft.replica.server.NewCluster;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.List;
@@ -20,7 +19,7 @@ import org.junit.jupiter.api.io.TempDir;
 class VoterSourcesTest {
     @Test
     void searchRequestsTheKeyChangesThatAnEarlierSourceMayHaveOmitted(@TempDir Path dir) throws IOException {
-        ClusterConfig genesis = ClusterFixture.create(dir, 1);
+        ClusterConfig genesis = NewCluster.local(4).in(dir);
         Bytes key = Digest.ZERO.toBytes();
         Era first = genesis.era();
         ClusterConfig proven = new ClusterConfig(

@@ -1,11 +1,7 @@
-package io.pbft.cli.observer;
+package io.pbft.audit.observer;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.pbft.audit.observer.Observer;
-import io.pbft.audit.observer.ObserverEndpoint;
-import io.pbft.cli.ClusterFixture;
-import io.pbft.cli.Eventually;
 import io.pbft.crypto.Ed25519;
 import io.pbft.protocol.ClusterConfig;
 import io.pbft.replica.kv.KvStateMachine;
@@ -13,6 +9,7 @@ import io.pbft.replica.ledger.LedgerDirectory;
 import io.pbft.replica.ledger.files.MemoryLedgerFiles;
 import io.pbft.replica.ledger.proof.ProofFile;
 import io.pbft.replica.ledger.replay.LedgerReplay;
+import io.pbft.replica.server.NewCluster;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.net.InetAddress;
@@ -23,6 +20,8 @@ import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.locks.LockSupport;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
@@ -38,7 +37,7 @@ class ObserverEndpointTest {
 
     @BeforeEach
     void listen(@TempDir Path dir) throws IOException {
-        ClusterConfig genesis = ClusterFixture.create(dir.resolve("cluster"), 1);
+        ClusterConfig genesis = NewCluster.local(4).in(dir.resolve("cluster"));
         MemoryLedgerFiles files = new MemoryLedgerFiles();
         LedgerDirectory copy = new LedgerDirectory(files);
         LedgerReplay replay =
@@ -108,7 +107,11 @@ class ObserverEndpointTest {
         for (int i = 0; i <= ObserverEndpoint.LARGE_LOOKUPS_MAX; i++) {
             slow.add(startUpload(LARGE_BYTES));
         }
-        Eventually.holds("one upload is refused", () -> slow.stream().anyMatch(ObserverEndpointTest::hasResponse));
+        long deadline = System.nanoTime() + TimeUnit.MINUTES.toNanos(5);
+        while (slow.stream().noneMatch(ObserverEndpointTest::hasResponse)) {
+            assertThat(System.nanoTime() - deadline).as("one upload is refused").isNegative();
+            LockSupport.parkNanos(TimeUnit.MILLISECONDS.toNanos(20));
+        }
         assertThat(upload(100)).endsWith("400");
 
         List<String> statuses = new ArrayList<>();
