@@ -75,9 +75,6 @@ public final class ZookeeperFrontEnd implements AutoCloseable {
     /** Reading from a client stops while this many bytes are waiting to be sent to it. */
     private static final int UNSENT_BYTES_MAX = 4 << 20;
 
-    /** Reading from a client also stops while its outstanding requests occupy this many bytes. */
-    private static final long REQUEST_BYTES_MAX = Runtime.getRuntime().maxMemory() / 32;
-
     @SuppressWarnings("deprecation") // The replacement does not exist in Netty 4.1, which an application may select.
     private final EventLoopGroup group =
             new io.netty.channel.nio.NioEventLoopGroup(1, new DefaultThreadFactory("pbft-zookeeper", true));
@@ -273,9 +270,8 @@ public final class ZookeeperFrontEnd implements AutoCloseable {
         final FrameDecoder decoder = new FrameDecoder();
         private final BufferLimit.Account account;
 
-        // The input that the account included at the last flush.
-        private long requestBytes;
-        private int decoderBytes;
+        /** The input that the account included at the last flush. */
+        private long inputBytes;
 
         /** Whether reading has stopped, and the connection closes after all queued data has been sent. */
         boolean closeAfterFlush;
@@ -298,17 +294,15 @@ public final class ZookeeperFrontEnd implements AutoCloseable {
                 channel.write(Unpooled.EMPTY_BUFFER).addListener(ChannelFutureListener.CLOSE);
             }
             channel.flush();
-            long before = requestBytes + decoderBytes;
-            requestBytes = core.requestBytes(number);
-            decoderBytes = decoder.bufferedBytes();
-            account.add(requestBytes + decoderBytes - before);
+            long before = inputBytes;
+            inputBytes = core.requestBytes(number) + decoder.bufferedBytes();
+            account.add(inputBytes - before);
             updateReading();
         }
 
         private void updateReading() {
-            boolean full = core.isConnectionFull(number) || requestBytes >= REQUEST_BYTES_MAX;
             boolean wasPaused = decoder.paused;
-            decoder.paused = closeAfterFlush || !channel.isWritable() || full;
+            decoder.paused = closeAfterFlush || !channel.isWritable() || core.isConnectionFull(number);
             if (decoder.paused) {
                 channel.config().setAutoRead(false);
             } else if (wasPaused) {

@@ -187,7 +187,7 @@ final class ClientHandler {
                 close(connection);
             }
             default -> {
-                connection.requests.add(request);
+                connection.addRequest(request);
                 dispatch(connection, session, request);
                 sendReadyReplies(connection);
             }
@@ -255,7 +255,7 @@ final class ClientHandler {
             if (first.reply == null) {
                 return;
             }
-            connection.requests.remove();
+            connection.removeFirstRequest();
             reply(connection, first, first.reply);
             if (first.isRead && !ReadRequests.isKnownOpcode(first.opcode)) {
                 close(connection);
@@ -419,6 +419,26 @@ final class ClientHandler {
                         session.timeoutMillis, session.id, connect.password(), connect.hasReadOnlyFlag()));
         while (!connection.deferredFrames.isEmpty()) {
             onFrame(connection, connection.deferredFrames.remove());
+        }
+    }
+
+    /**
+     * Sends a ping reply to each client whose connection may be paused, because its own pings wait behind its unread
+     * requests. Each reply renews the session, so that the client still notices a failure before its session expires.
+     * The replies stop when the outstanding requests have completed, so the session of a dead client expires.
+     *
+     * <p>The caller must hold the lease.
+     */
+    void keepPausedClientsAlive() {
+        for (LocalSession session : sessions.values()) {
+            Connection connection = connections.get(session.connection);
+            if (connection == null || connection.closing || session.closeQueued) {
+                continue;
+            }
+            if (connection.isHeavyLoad(Connection.LIGHT_LOAD_BYTES)) {
+                session.lastSeenMillis = nowMillis;
+                send(connection, Replies.headerOnly(Replies.PING_XID, zxid, Errors.OK));
+            }
         }
     }
 

@@ -14,6 +14,9 @@ final class Connection {
     /** Reading from a connection stops while it has this many outstanding requests. */
     static final int REQUESTS_MAX = 1_000;
 
+    /** Reading never stops for outstanding requests of at most this size. {@link #REQUESTS_MAX} requests exceed it. */
+    static final int LIGHT_LOAD_BYTES = 16 << 10;
+
     /** The memory of a request's objects, without its frame. */
     static final int REQUEST_OVERHEAD_BYTES = 128;
 
@@ -67,7 +70,10 @@ final class Connection {
     /** Frames that arrived while the front end had no lease, or before the session was established. */
     final ArrayDeque<byte[]> deferredFrames = new ArrayDeque<>();
 
+    /** Only {@link #addRequest} and {@link #removeFirstRequest} may modify this queue, because they track its size. */
     final ArrayDeque<Request> requests = new ArrayDeque<>();
+
+    private long queuedBytes;
     final List<Id> authIds = new ArrayList<>();
 
     /** Whether the connect request has been processed. */
@@ -106,11 +112,17 @@ final class Connection {
         return new Caller(List.copyOf(authIds), client);
     }
 
+    void addRequest(Request request) {
+        requests.add(request);
+        queuedBytes += REQUEST_OVERHEAD_BYTES + request.frame.length;
+    }
+
+    void removeFirstRequest() {
+        queuedBytes -= REQUEST_OVERHEAD_BYTES + requests.remove().frame.length;
+    }
+
     long requestBytes() {
-        long bytes = 0;
-        for (Request request : requests) {
-            bytes += REQUEST_OVERHEAD_BYTES + request.frame.length;
-        }
+        long bytes = queuedBytes;
         for (byte[] frame : deferredFrames) {
             bytes += REQUEST_OVERHEAD_BYTES + frame.length;
         }

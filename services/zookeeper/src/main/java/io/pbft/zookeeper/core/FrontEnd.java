@@ -140,12 +140,7 @@ public final class FrontEnd {
     /** Returns whether reading from a connection should pause, because it has too many outstanding requests. */
     public boolean isConnectionFull(long connection) {
         Connection from = connections.get(connection);
-        if (from == null) {
-            return false;
-        }
-        // Deferred frames enter the queue all at once, when the lease is valid again.
-        boolean mayFillQueue = writes.isHalfFull() || !from.deferredFrames.isEmpty();
-        return from.isFull() || (mayFillQueue && from.isHeavyLoad(writes.lightLoadBytes(deferredBytes)));
+        return from != null && (from.isFull() || from.isHeavyLoad(writes.pipelineBytesMax(deferredBytes)));
     }
 
     /** Returns the memory of a connection's outstanding requests. */
@@ -255,6 +250,7 @@ public final class FrontEnd {
         }
         if (gate.isOpen() && clients != null && nowMillis - sessionsCheckedMillis >= TIMEOUT_CHECK_MILLIS) {
             sessionsCheckedMillis = nowMillis;
+            clients.keepPausedClientsAlive();
             clients.expireIdleSessions();
         }
         if (nowMillis - timeoutsCheckedMillis >= TIMEOUT_CHECK_MILLIS) {

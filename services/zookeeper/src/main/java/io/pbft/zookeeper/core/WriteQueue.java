@@ -12,9 +12,19 @@ import java.util.Optional;
  * Batches writes into operations for the replicas.
  *
  * <p>Only one operation is in flight at a time. This preserves the order of each session's writes even if messages are
- * lost or reordered. A write that exceeds the size of an operation is uploaded in parts. Not thread-safe.
+ * lost or reordered. A write that exceeds the size of an operation is uploaded in parts.
+ *
+ * <p>Each operation takes a round trip to the cluster, so a long queue adds only delay, also for the writes that resume
+ * and expire sessions. Clients therefore pause at a backlog of a few round trips, whatever the size of the heap. Not
+ * thread-safe.
  */
 final class WriteQueue {
+    /** The backlog of eight full operations, which takes eight round trips. */
+    private static final long BACKLOG_BYTES = 8L * TreeRequest.WRITE_BYTES_MAX;
+
+    /** Lets one client fill the next operation while the previous one is in flight. */
+    private static final long PIPELINE_BYTES = 3L * TreeRequest.WRITE_BYTES_MAX;
+
     private record QueuedWrite(SessionWrite write, int bytes) {}
 
     private final long frontEndId;
@@ -39,19 +49,14 @@ final class WriteQueue {
         return memoryBytes() > bytesMax;
     }
 
-    boolean isHalfFull() {
-        return memoryBytes() > bytesMax / 2;
-    }
-
     /**
-     * Returns the size of the requests that a connection may pipeline even if the queue is half full. It shrinks before
-     * many such connections can fill the queue together.
+     * Returns the size of the requests that a connection may pipeline before it pauses.
      *
-     * @param deferredBytes the memory of the requests that may enter the queue at once
+     * @param deferredBytes the memory of the requests that enter the queue at once when the lease is valid again
      */
-    long lightLoadBytes(long deferredBytes) {
-        boolean nearlyFull = memoryBytes() + deferredBytes > bytesMax / 4 * 3;
-        return Math.max(16 << 10, nearlyFull ? 0 : bytesMax / 64);
+    long pipelineBytesMax(long deferredBytes) {
+        boolean backlogged = memoryBytes() + deferredBytes > Math.min(BACKLOG_BYTES, bytesMax / 2);
+        return backlogged ? Connection.LIGHT_LOAD_BYTES : PIPELINE_BYTES;
     }
 
     private long memoryBytes() {

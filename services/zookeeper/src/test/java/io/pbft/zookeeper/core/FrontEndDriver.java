@@ -3,6 +3,7 @@ package io.pbft.zookeeper.core;
 import io.pbft.crypto.Bytes;
 import io.pbft.zookeeper.jute.JuteReader;
 import io.pbft.zookeeper.jute.JuteWriter;
+import io.pbft.zookeeper.tree.TreeRequest;
 import io.pbft.zookeeper.tree.internal.TreeDriver;
 import java.nio.ByteBuffer;
 import java.util.ArrayDeque;
@@ -27,11 +28,15 @@ final class FrontEndDriver implements Effects {
     boolean delayWrites;
     boolean delayReads;
 
+    /** Delays the writes of sessions but not the heartbeats, so that the front end keeps its lease. */
+    boolean delaySessionWrites;
+
     /** The operations that a ledger would record. */
     int orderedOperations;
 
     private final TreeMap<Long, ArrayDeque<JuteReader>> frames = new TreeMap<>();
     private final ArrayDeque<Runnable> writes = new ArrayDeque<>();
+    private final ArrayDeque<Runnable> sessionWrites = new ArrayDeque<>();
     private final ArrayDeque<Runnable> reads = new ArrayDeque<>();
     private int xid;
 
@@ -56,7 +61,11 @@ final class FrontEndDriver implements Effects {
 
     /** Returns a new connection that has a session. */
     long openSession() {
-        long connection = connect("127.0.0.1");
+        return openSession("127.0.0.1");
+    }
+
+    long openSession(String address) {
+        long connection = connect(address);
         requestSession(connection);
         advance(100);
         frames.get(connection).remove();
@@ -105,6 +114,8 @@ final class FrontEndDriver implements Effects {
             frontEnd.processPending(now);
             if (!delayWrites && !writes.isEmpty()) {
                 writes.remove().run();
+            } else if (!delayWrites && !delaySessionWrites && !sessionWrites.isEmpty()) {
+                sessionWrites.remove().run();
             } else if (!delayReads && !reads.isEmpty()) {
                 reads.remove().run();
             } else {
@@ -137,7 +148,8 @@ final class FrontEndDriver implements Effects {
     @Override
     public void submit(long requestId, Bytes operation) {
         orderedOperations++;
-        writes.add(() -> {
+        ArrayDeque<Runnable> queue = TreeRequest.decode(operation) instanceof TreeRequest.Beat ? writes : sessionWrites;
+        queue.add(() -> {
             tree.timeMillis = now;
             frontEnd.onResponse(requestId, tree.apply(0, operation), now);
         });
