@@ -37,7 +37,8 @@ public final class FrontEnd {
      *
      * @param frontEndId a random positive number that identifies this run of the front end
      * @param client the front end's client ID in the cluster
-     * @param treeBytesMax the memory that the tree may use. Queued writes may have a quarter of this size
+     * @param treeBytesMax the memory that the tree may use. Queued writes may have a quarter of this size, and
+     *     watches five eighths
      */
     public record Settings(long frontEndId, int client, long treeBytesMax) {}
 

@@ -20,8 +20,13 @@ final class Watches {
     static final int RECURSIVE = 8;
     static final int ANY = DATA | CHILDREN | PERSISTENT | RECURSIVE;
 
+    /** The memory of a connection's watches on one path, without the characters of the path. */
+    private static final int WATCH_OVERHEAD_BYTES = 240;
+
     private final TreeMap<String, TreeMap<Long, Integer>> kindsOfPath = new TreeMap<>();
     private final TreeMap<Long, TreeSet<String>> pathsOfConnection = new TreeMap<>();
+    private final TreeMap<Long, Long> bytesOfConnection = new TreeMap<>();
+    private long totalBytes;
 
     /** The number of recursive watches. If it is 0, a change need not check the ancestors of its path. */
     private int recursiveWatchCount;
@@ -110,6 +115,12 @@ final class Watches {
     private void set(long connection, String path, int kinds) {
         int before = get(connection, path);
         recursiveWatchCount += Integer.signum(kinds & RECURSIVE) - Integer.signum(before & RECURSIVE);
+        long addedBytes =
+                (Integer.signum(kinds) - Integer.signum(before)) * (WATCH_OVERHEAD_BYTES + 2L * path.length());
+        totalBytes += addedBytes;
+        if (addedBytes != 0) {
+            bytesOfConnection.merge(connection, addedBytes, Long::sum);
+        }
         if (kinds != 0) {
             kindsOfPath.computeIfAbsent(path, missing -> new TreeMap<>()).put(connection, kinds);
             pathsOfConnection
@@ -125,8 +136,18 @@ final class Watches {
             paths.remove(path);
             if (paths.isEmpty()) {
                 pathsOfConnection.remove(connection);
+                bytesOfConnection.remove(connection);
             }
         }
+    }
+
+    /** Returns the estimated memory of all watches. */
+    long totalBytes() {
+        return totalBytes;
+    }
+
+    long bytesOf(long connection) {
+        return bytesOfConnection.getOrDefault(connection, 0L);
     }
 
     /** Returns the number of distinct pairs of connection and watched path. */
