@@ -36,8 +36,13 @@ public final class LogEventAssembler {
         List<TreeEvent> events = new ArrayList<>();
         for (StateView.Entry entry : page.entries()) {
             long of = Keys.decodeNumber(entry.key(), 0);
-            part = of == block ? part + 1 : 1;
-            block = of;
+            if (of != block) {
+                // No event spans blocks. An incomplete event remains only if its block was deleted between two pages.
+                partialEvent = Bytes.EMPTY;
+                block = of;
+                part = 0;
+            }
+            part++;
             partialEvent = partialEvent.concat(entry.value());
             extractCompleteEvents(events);
         }

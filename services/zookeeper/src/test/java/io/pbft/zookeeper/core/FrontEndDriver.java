@@ -108,6 +108,10 @@ final class FrontEndDriver implements Effects {
         }
     }
 
+    void executeOneRead() {
+        reads.remove().run();
+    }
+
     /** Executes all pending operations that are not delayed. */
     void settle() {
         while (true) {

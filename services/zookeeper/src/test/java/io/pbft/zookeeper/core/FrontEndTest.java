@@ -177,6 +177,30 @@ class FrontEndTest {
     }
 
     @Test
+    void survivesDeletionOfTheLogBlockThatItIsReading() {
+        assertThat(error(create("/a", OPEN))).isZero();
+        Bytes data = Bytes.wrap(new byte[100_000]);
+        driver.delayReads = true;
+        for (int i = 0; i < 10; i++) {
+            assertThat(error(setData("/a", data))).isZero();
+        }
+        // A new subscription starts a read of the log. Its first page ends in the middle of an event.
+        driver.frontEnd.setSubscribed(true);
+        driver.executeOneRead();
+        for (int i = 0; i < 100; i++) {
+            assertThat(error(setData("/a", data))).isZero();
+        }
+
+        driver.delayReads = false;
+        driver.tree.beat(2, driver.now);
+        driver.tree.open(2, 40_000);
+        long zxid = driver.tree.notice.orElseThrow().zxid();
+        driver.advance(2_000);
+        assertThat(driver.frontEnd.appliedZxid()).isEqualTo(zxid);
+        assertThat(driver.closed).isEmpty();
+    }
+
+    @Test
     void truncatedSyncFailsOnlyThatRequest() {
         assertThat(error(driver.request(Opcodes.SYNC))).isEqualTo(Errors.MARSHALLING_ERROR);
         assertThat(error(create("/a", OPEN))).isZero();
