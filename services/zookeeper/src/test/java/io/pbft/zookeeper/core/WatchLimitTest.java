@@ -15,7 +15,7 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
 class WatchLimitTest {
-    /** The limit of the driver below has room for about 2,500 watches on short paths. */
+    /** The front end of this test allows about 2,500 watches on short paths. */
     private static final int MANY = 2_000;
 
     private final FrontEndDriver driver = new FrontEndDriver(1_000_000);
