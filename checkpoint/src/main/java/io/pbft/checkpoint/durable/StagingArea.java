@@ -1,9 +1,10 @@
 package io.pbft.checkpoint.durable;
 
 import io.pbft.crypto.Bytes;
+import java.util.Deque;
 import java.util.Map;
 import java.util.TreeMap;
-import java.util.concurrent.ConcurrentSkipListMap;
+import java.util.concurrent.ConcurrentLinkedDeque;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
@@ -21,7 +22,10 @@ final class StagingArea {
 
     private final Consumer<Runnable> writerExecutor;
     private final Consumer<Map<Bytes, Bytes>> writeNodes;
-    private final ConcurrentSkipListMap<Bytes, Bytes> bufferedNodes = new ConcurrentSkipListMap<>();
+
+    /** The groups that are waiting for the writer, newest first. Several can contain a node for the same path. */
+    private final Deque<Map<Bytes, Bytes>> queuedGroups = new ConcurrentLinkedDeque<>();
+
     private TreeMap<Bytes, Bytes> openGroup = new TreeMap<>();
     private long openGroupBytes;
 
@@ -40,7 +44,6 @@ final class StagingArea {
     }
 
     void add(Bytes path, Bytes content) {
-        bufferedNodes.put(path, content);
         openGroup.put(path, content);
         openGroupBytes += content.size();
         if (openGroupBytes >= FLUSH_THRESHOLD_BYTES) {
@@ -48,10 +51,16 @@ final class StagingArea {
         }
     }
 
-    /** Returns a node that is not on disk yet, or null. */
+    /** Returns the latest node for this path, or null if none is waiting for the disk. */
     @Nullable
     Bytes bufferedNode(Bytes path) {
-        return bufferedNodes.get(path);
+        Bytes content = openGroup.get(path);
+        for (Map<Bytes, Bytes> group : queuedGroups) {
+            if (content == null) {
+                content = group.get(path);
+            }
+        }
+        return content;
     }
 
     /** Returns whether the disk keeps up with the incoming nodes. */
@@ -69,9 +78,10 @@ final class StagingArea {
         openGroup = new TreeMap<>();
         openGroupBytes = 0;
         queuedBytes.addAndGet(bytes);
+        queuedGroups.addFirst(full);
         writerExecutor.accept(() -> {
             writeNodes.accept(full);
-            full.keySet().forEach(bufferedNodes::remove);
+            queuedGroups.removeLast();
             queuedBytes.addAndGet(-bytes);
         });
     }

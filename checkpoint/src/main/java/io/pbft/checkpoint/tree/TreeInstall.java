@@ -33,8 +33,8 @@ import org.jspecify.annotations.Nullable;
  *
  * <p><b>Changing targets.</b> A newer target usually differs in few nodes, but finding them would require examining all
  * staged nodes again. To avoid this, the digest of each complete inner subtree is recorded and passed to the next
- * transfer. A record is invalidated if a node below it is staged, or if the local tree changes. There are a few records
- * per hundred entries of the state.
+ * transfer. A record is invalidated if any node of its subtree is staged, including the top one, or if the local tree
+ * changes. There are a few records per hundred entries of the state.
  *
  * <p>Not thread-safe.
  */
@@ -250,7 +250,7 @@ public final class TreeInstall implements StateInstall {
 
     private void stage(Bytes path, Bytes content) {
         target.stage(path, content);
-        for (int length = path.size() - 1; length >= 0; length--) {
+        for (int length = path.size(); length >= 0; length--) {
             completeSubtrees.remove(path.slice(0, length));
         }
     }

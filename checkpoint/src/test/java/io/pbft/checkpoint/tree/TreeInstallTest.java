@@ -106,6 +106,24 @@ class TreeInstallTest {
     }
 
     @Test
+    void nodeIsFetchedAgainIfAnAbandonedTargetReplacedIt() {
+        TreeInstall first = new TreeInstall(1, root, local, null);
+        fetch(first);
+        Map<Bytes, Bytes> complete = Map.copyOf(local.staging);
+        source.state().put(Bytes.utf8("lock"), Bytes.utf8("held"));
+        checkpoint(2);
+        TreeInstall second = new TreeInstall(2, root, local, first);
+        assertThat(second.offerNode(source.node(2, Bytes.EMPTY).orElseThrow())).isTrue();
+        source.state().delete(Bytes.utf8("lock"));
+        checkpoint(3);
+        assertThat(root).isEqualTo(first.root());
+
+        assertThat(fetch(new TreeInstall(3, root, local, second))).isEqualTo(1);
+
+        assertThat(local.staging).isEqualTo(complete);
+    }
+
+    @Test
     void stagedNodesAreExaminedIncrementallyAfterCrash() {
         int all = fetch(new TreeInstall(1, root, local, null));
         local.lookedUp = 0;
