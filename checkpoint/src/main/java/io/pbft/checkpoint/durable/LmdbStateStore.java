@@ -507,8 +507,8 @@ public final class LmdbStateStore implements StateStore {
         return newInstall;
     }
 
-    @Override
-    public void setPauseHook(Runnable between) {
+    /** Lets a test observe or delay an install. The writer thread runs the hook between small units of work. */
+    void setPauseHook(Runnable between) {
         pauseHook = between;
     }
 

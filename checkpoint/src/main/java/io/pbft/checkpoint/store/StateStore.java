@@ -129,12 +129,6 @@ public interface StateStore extends AutoCloseable {
     boolean hasUnfinishedInstall();
 
     /**
-     * Sets a hook that the installing thread calls between small units of work. The hook may block to yield the CPU. No
-     * checkpoint is written while it blocks.
-     */
-    default void setPauseHook(Runnable pause) {}
-
-    /**
      * The corrupt parts of a checkpoint that cannot be rebuilt locally.
      *
      * @param seq the sequence number of the checkpoint, from which peers can serve the nodes and large values

@@ -331,7 +331,7 @@ public class LmdbStateStoreTest extends StateStoreContract {
     @Test
     void installReportsProgress() throws IOException {
         try (StateStore source = openOther();
-                StateStore target = open()) {
+                LmdbStateStore target = open()) {
             for (int i = 0; i < 3_000; i++) {
                 // Every fourth value is large and is staged as a separate node.
                 source.state().put(utf8("k" + i), large(i, i % 4 == 0 ? 5_000 : 50));

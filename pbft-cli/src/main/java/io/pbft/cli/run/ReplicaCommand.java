@@ -206,7 +206,6 @@ public final class ReplicaCommand implements Callable<Integer> {
         CompletableFuture<Void> closed = new CompletableFuture<>();
         ServerOptions options = threadOptions
                 .applyTo(ServerOptions.DEFAULT)
-                .withOwnProcess(true)
                 .withRejoin(rejoin)
                 .withScrub(scrubInterval())
                 .withOnHalt(cause -> end.complete(exitCodeOfHalt(cause)));

@@ -45,7 +45,6 @@ import io.pbft.replica.service.MissingJarError;
 import io.pbft.replica.transfer.StateRefetcher;
 import io.pbft.replica.transfer.StateServer;
 import io.pbft.replica.transfer.StateSync;
-import io.pbft.replica.transfer.TransferThrottle;
 import io.pbft.replica.votes.PeerVotes;
 import io.pbft.replica.votes.VoteReport;
 import java.util.ArrayDeque;
@@ -147,30 +146,17 @@ public final class ReplicaDriver {
     /** Volatile because the reply executor also reads it. */
     private volatile boolean halted;
 
-    /** Creates a driver that runs state transfers at full speed. */
-    public ReplicaDriver(Config config, Core core, Reservation found, Dependencies dependencies) {
-        this(config, core, found, dependencies, TransferThrottle.UNTHROTTLED);
-    }
-
     /**
      * Creates a driver with the default read budget.
      *
      * @param found the reservation that an earlier process left in the journal
-     * @param throttle throttles state transfers
      */
-    public ReplicaDriver(
-            Config config, Core core, Reservation found, Dependencies dependencies, TransferThrottle throttle) {
-        this(config, core, found, dependencies, throttle, READ_BYTES_MAX);
+    public ReplicaDriver(Config config, Core core, Reservation found, Dependencies dependencies) {
+        this(config, core, found, dependencies, READ_BYTES_MAX);
     }
 
     /** Creates a driver with a read budget of {@code readBytes}; see {@link #READ_BYTES_MAX}. */
-    public ReplicaDriver(
-            Config config,
-            Core core,
-            Reservation found,
-            Dependencies dependencies,
-            TransferThrottle throttle,
-            long readBytes) {
+    public ReplicaDriver(Config config, Core core, Reservation found, Dependencies dependencies, long readBytes) {
         this.config = config;
         this.core = core;
         this.highestCommitSentSeq = core.highestCommitSentSeq();
@@ -209,9 +195,7 @@ public final class ReplicaDriver {
                 dependencies.store(),
                 dependencies.outbox(),
                 notes,
-                this::onStateInstalled,
-                throttle);
-        dependencies.store().setPauseHook(throttle::awaitPermit);
+                this::onStateInstalled);
         this.stateServer = new StateServer(dependencies.store(), dependencies.outbox(), tickMillis);
         this.stateRefetcher = new StateRefetcher(
                 config.self(), config.era().members(), tickMillis, dependencies.store(), dependencies.outbox(), notes);

@@ -18,8 +18,7 @@ import java.util.function.Consumer;
  * @param listen the address to bind, if it differs from the address in the configuration, as it does behind NAT or in a
  *     container
  * @param admin an address for the HTTP admin endpoint, in addition to the loopback port in {@code admin.json}
- * @param ownProcess whether the replica has the JVM to itself. If so, and a state transfer competes with other
- *     processes for CPU, the JIT compiler threads yield to those processes from then on
+ * @param ownProcess whether the replica has the JVM to itself. The value has no effect
  * @param corruption makes the replica Byzantine for a test; otherwise empty
  * @param networkThreads the number of threads that serve connections; ignored if {@code verifierThreads} is 0
  * @param replyThreads the number of threads that sign replies; ignored if {@code verifierThreads} is 0

@@ -68,25 +68,11 @@ import org.jspecify.annotations.Nullable;
  * deferred while enough sources retain the current one or while that one is being installed. Afterwards, only the
  * difference remains to be fetched.
  *
- * <p><b>Throttling.</b> Most of a large state is fetched at the rate that {@link TransferThrottle} allows, because active
- * replicas may need the same CPUs. {@link TransferUrgency} decides when to ignore the throttle.
- *
  * <p>Not thread-safe; used only on the driver's thread.
  */
 public final class StateSync {
     /** The target size of a response. */
     static final int RESPONSE_TARGET_BYTES = 256 << 10;
-
-    /**
-     * The target size while the transfer is throttled to one request per source. CPU is scarce then, and a source reads
-     * nodes on the thread that votes. Small requests delay its votes by tenths of a millisecond instead of
-     * milliseconds. This size applies only to nearby sources, because round trips would otherwise dominate the transfer
-     * time.
-     */
-    static final int THROTTLED_RESPONSE_BYTES = 32 << 10;
-
-    /** Sources count as nearby if their typical round trip is shorter than this. */
-    static final int NEARBY_ROUND_TRIP_MILLIS = 30;
 
     /** The lower bound for the number of nodes per request. */
     static final int PATHS_PER_REQUEST_MIN = 8;
@@ -149,7 +135,6 @@ public final class StateSync {
     private final Outbox outbox;
     private final EventListener eventListener;
     private final Consumer<Input.StateInstalled> onInstalled;
-    private final TransferThrottle throttle;
     private final TransferUrgency urgency;
     private final int faultyMax;
     private final long timeoutTicks;
@@ -208,15 +193,13 @@ public final class StateSync {
             StateStore store,
             Outbox outbox,
             EventListener eventListener,
-            Consumer<Input.StateInstalled> onInstalled,
-            TransferThrottle throttle) {
+            Consumer<Input.StateInstalled> onInstalled) {
         this.members = members;
         this.tickMillis = tickMillis;
         this.store = store;
         this.outbox = outbox;
         this.eventListener = eventListener;
         this.onInstalled = onInstalled;
-        this.throttle = throttle;
         this.urgency = new TransferUrgency(tickMillis, TARGET_RETENTION_MILLIS);
         this.faultyMax = members.quorum().faulty();
         this.timeoutTicks = ticks(TIMEOUT_MILLIS, tickMillis);
@@ -248,7 +231,6 @@ public final class StateSync {
         StateInstall current = currentInstall;
         // Checkpoint 0 has no votes, so its certificate contains no root.
         Digest root = target.seq() == 0 ? StateStore.INITIAL_ROOT : target.state();
-        urgency.onTargetAnnounced(tick);
         if (installing
                 && current != null
                 && current.seq() == target.seq()
@@ -411,12 +393,8 @@ public final class StateSync {
     public void tick() {
         tick++;
         StateInstall current = currentInstall;
-        if (current != null && installing) {
-            if (current.commitProgress() == 0) {
-                installStartTick = tick;
-            }
-            // Notify the installing thread whether the transfer has become urgent.
-            throttle.onInstallTick(urgency.isUnthrottled(tick, bytesReceived()));
+        if (current != null && installing && current.commitProgress() == 0) {
+            installStartTick = tick;
         }
         if (current == null || installing) {
             return;
@@ -617,22 +595,17 @@ public final class StateSync {
 
     /** Sends requests for unrequested nodes to every source that has capacity. */
     private void requestMissingNodes(StateInstall current) {
-        int perSource = Math.min(
-                REQUESTS_PER_SOURCE_MAX, throttle.requestsPerSource(urgency.isUnthrottled(tick, bytesReceived())));
         long nodeBytes = nodesReceived == 0 ? ASSUMED_NODE_BYTES : nodeBytesReceived / nodesReceived + 1;
-        boolean isSmall = perSource == 1
-                && scaledMedianRoundTrip() * tickMillis < NEARBY_ROUND_TRIP_MILLIS * StateSource.ROUND_TRIP_SCALE;
-        long fitting = (isSmall ? THROTTLED_RESPONSE_BYTES : RESPONSE_TARGET_BYTES) / nodeBytes;
+        long fitting = RESPONSE_TARGET_BYTES / nodeBytes;
         int perRequest = (int) Math.max(PATHS_PER_REQUEST_MIN, Math.min(PATHS_PER_REQUEST_MAX, fitting));
-        if (perSource == 0) {
-            return;
-        }
         List<StateSource> free = new ArrayList<>();
         int requests = 0;
         for (StateSource source : sources) {
             requests += source.requestsInFlight.size();
             source.overtaken &= !source.requestsInFlight.isEmpty();
-            if (source.isAvailable(tick) && !source.overtaken && source.requestsInFlight.size() < perSource) {
+            if (source.isAvailable(tick)
+                    && !source.overtaken
+                    && source.requestsInFlight.size() < REQUESTS_PER_SOURCE_MAX) {
                 free.add(source);
             }
         }

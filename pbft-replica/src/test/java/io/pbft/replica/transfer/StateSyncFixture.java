@@ -14,15 +14,12 @@ import io.pbft.protocol.message.StateFetch;
 import io.pbft.protocol.message.StateNodes;
 import io.pbft.replica.Outbox;
 import io.pbft.replica.core.Input;
-import io.pbft.replica.core.checkpoint.TransferUrgency;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.Deque;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
-import java.util.Set;
-import java.util.TreeSet;
 import java.util.function.UnaryOperator;
 import org.junit.jupiter.api.BeforeEach;
 
@@ -48,13 +45,6 @@ abstract class StateSyncFixture {
     int members = REPLICAS;
 
     boolean slowDisk;
-    int requestsAtOnce = Integer.MAX_VALUE;
-
-    /** The urgency values seen while fetching. */
-    final Set<Boolean> paces = new TreeSet<>();
-
-    /** The urgency values seen while installing. */
-    final Set<Boolean> installPaces = new TreeSet<>();
 
     /** Wraps the store of each replica that is started afterwards. */
     UnaryOperator<StateStore> seen = UnaryOperator.identity();
@@ -116,23 +106,6 @@ abstract class StateSyncFixture {
                 state -> {
                     installed.add(state);
                     whenInstalled.run();
-                },
-                new TransferThrottle() {
-                    @Override
-                    public int requestsPerSource(boolean urgent) {
-                        paces.add(urgent);
-                        return requestsAtOnce;
-                    }
-
-                    @Override
-                    public void onInstallTick(boolean urgent) {
-                        installPaces.add(urgent);
-                    }
-
-                    @Override
-                    public void awaitPermit() {
-                        // In-memory stores are never throttled.
-                    }
                 });
         StateServer server = new StateServer(store, outbox, TICK_MILLIS);
         if (id < stores.size()) {
@@ -193,9 +166,9 @@ abstract class StateSyncFixture {
         fetch(seq);
     }
 
-    /** Takes a checkpoint that is large enough for most of its transfer to be throttled. */
+    /** Takes a checkpoint with about 16 MB of large values. */
     void becomesLarge(long seq) {
-        int values = 2 * (int) TransferUrgency.UNTHROTTLED_BYTES / 100_000;
+        int values = 167;
         for (int id = 0; id < 3; id++) {
             for (int i = 0; i < values; i++) {
                 stores.get(id).state().put(Bytes.utf8("large-" + i), Bytes.wrap(new byte[100_000 + i]));

@@ -8,7 +8,6 @@ import io.pbft.checkpoint.tree.StateInstall;
 import io.pbft.crypto.Bytes;
 import io.pbft.protocol.message.StateNodes;
 import io.pbft.replica.TransferReport;
-import io.pbft.replica.core.checkpoint.TransferUrgency;
 import java.lang.reflect.Proxy;
 import java.util.ArrayDeque;
 import java.util.Collections;
@@ -19,52 +18,19 @@ import java.util.function.UnaryOperator;
 import org.assertj.core.data.Offset;
 import org.junit.jupiter.api.Test;
 
-/** Tests the throttling and the time estimates of a state transfer. */
+/** Tests the size of responses and the time estimates of a state transfer. */
 class StateSyncPaceTest extends StateSyncFixture {
     @Test
-    void bulkOfALargeStateIsThrottledWhilePeersAdvance() {
-        becomesLarge(2 * SEQ);
-        fetch(2 * SEQ);
-        deliver(12);
-        othersGoOnTo(3 * SEQ);
-        assertThat(paces).as("the beginning").containsExactly(true);
-        paces.clear();
-        run(10_000);
-        assertThat(installed.get(0).seq()).isEqualTo(2 * SEQ);
-        assertThat(paces).as("the bulk and the later changes").containsExactly(false, true);
-    }
-
-    @Test
-    void pausedTransferSendsNoRequests() {
-        requestsAtOnce = 0;
-        fetch(SEQ);
-        for (int i = 0; i < 100; i++) {
-            tick();
-        }
-        assertThat(syncs.get(3).report().orElseThrow().bytesReceived()).isZero();
-        requestsAtOnce = 1;
-        syncs.get(3).tick();
-        assertThat(letters).as("one request for each source").hasSizeLessThanOrEqualTo(3);
-        run(1_000);
-        isInstalled(SEQ);
-        assertThat(notes).isEmpty();
-    }
-
-    /** A source reads nodes on the thread that votes, so large requests would delay clients. */
-    @Test
-    void throttledTransferUsesSmallRequestsForNearbySources() {
+    void responsesHaveAboutTheTargetSize() {
         for (int id = 0; id < 3; id++) {
             for (int i = 0; i < 20_000; i++) {
                 stores.get(id).state().put(Bytes.utf8("long-" + i), Bytes.utf8("x".repeat(100)));
             }
         }
         checkpoint(2 * SEQ, Map.of());
-        int usual = largestAnswer(0);
-        requestsAtOnce = 1;
-        int small = largestAnswer(0);
+        assertThat(largestAnswer(0))
+                .isBetween(StateSync.RESPONSE_TARGET_BYTES / 2, 2 * StateSync.RESPONSE_TARGET_BYTES);
         assertThat(largestAnswer(5)).as("distant sources").isGreaterThan(StateSync.RESPONSE_TARGET_BYTES / 2);
-        assertThat(usual).isBetween(StateSync.RESPONSE_TARGET_BYTES / 2, 2 * StateSync.RESPONSE_TARGET_BYTES);
-        assertThat(small).isBetween(StateSync.THROTTLED_RESPONSE_BYTES / 2, 2 * StateSync.THROTTLED_RESPONSE_BYTES);
     }
 
     private int largestAnswer(int oneWayTicks) {
@@ -147,25 +113,5 @@ class StateSyncPaceTest extends StateSyncFixture {
                     Object given = called.invoke(real, values);
                     return called.getName().equals(method) ? instead.apply(given) : given;
                 }));
-    }
-
-    /** If no new targets arrive, the peers may be waiting for this replica. */
-    @Test
-    void installBecomesUrgentIfPeersStall() {
-        becomesLarge(2 * SEQ);
-        slowDisk = true;
-        fetch(2 * SEQ);
-        for (int i = 0; i < 10_000 && writes.isEmpty(); i++) {
-            tick();
-        }
-        othersGoOnTo(3 * SEQ);
-        installPaces.clear();
-        tick();
-        assertThat(installPaces).as("peers are advancing").containsExactly(false);
-        for (int i = 0; i < TransferUrgency.PEERS_IDLE_MILLIS / TICK_MILLIS; i++) {
-            tick();
-        }
-        assertThat(installPaces).as("peers have stalled").contains(true);
-        assertThat(installed).isEmpty();
     }
 }

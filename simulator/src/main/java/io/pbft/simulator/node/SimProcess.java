@@ -33,7 +33,6 @@ import io.pbft.replica.driver.ReplicaDriver;
 import io.pbft.replica.journal.JournalRecovery;
 import io.pbft.replica.server.disk.LostVoteDetector;
 import io.pbft.replica.server.net.MessageCounters;
-import io.pbft.replica.transfer.TransferThrottle;
 import io.pbft.simulator.NodeFault;
 import io.pbft.simulator.check.CoverageProbes;
 import io.pbft.simulator.model.StepRecorder;
@@ -140,7 +139,6 @@ final class SimProcess {
                         new Listener(),
                         Runnable::run,
                         host.ledger().open(config, recovered, this::halt)),
-                TransferThrottle.UNTHROTTLED,
                 world.readBudgetBytes());
     }
 

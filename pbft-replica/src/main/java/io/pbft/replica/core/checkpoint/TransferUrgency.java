@@ -1,17 +1,12 @@
 package io.pbft.replica.core.checkpoint;
 
 /**
- * Decides whether a state transfer is urgent. The bulk of a large state can be fetched slowly, which leaves CPU time to
- * the peers that are serving clients. The changes that they make in the meantime must be fetched quickly, or the
- * replica never catches up. Time is passed in as ticks. Not thread-safe.
+ * Decides how long a state transfer stays with its target after the peers have created a newer checkpoint. A transfer
+ * normally stays as long as the peers retain the target, so that it fetches their later changes only once. An urgent
+ * transfer follows the newest checkpoint instead, because the replica would otherwise install one outdated state after
+ * another. Time is passed in as ticks. Not thread-safe.
  */
 public final class TransferUrgency {
-    /** The bytes that are always fetched at full speed, because throttling so little would cost more than it saves. */
-    public static final long UNTHROTTLED_BYTES = 8L << 20;
-
-    /** If no newer target appears for this long, the peers are nearly idle or are waiting for this replica. */
-    public static final int PEERS_IDLE_MILLIS = 2_000;
-
     /** A transfer that starts this soon after the previous one fetches only the changes made in the meantime. */
     static final int FOLLOW_UP_MILLIS = 10_000;
 
@@ -28,12 +23,9 @@ public final class TransferUrgency {
 
     private final long targetHoldTicks;
     private final long followUpTicks;
-    private final long peersIdleTicks;
 
-    /** When the current target was adopted, and when a target was last announced. */
+    /** When the current target was adopted. */
     private long targetAdoptedTick;
-
-    private long targetAnnouncedTick;
 
     /** When the last transfer finished, or a negative value if none has. */
     private long lastFinishedTick = -1;
@@ -60,16 +52,10 @@ public final class TransferUrgency {
     public TransferUrgency(int tickMillis, int targetHoldMillis) {
         this.targetHoldTicks = ticks(targetHoldMillis, tickMillis);
         this.followUpTicks = ticks(FOLLOW_UP_MILLIS, tickMillis);
-        this.peersIdleTicks = ticks(PEERS_IDLE_MILLIS, tickMillis);
     }
 
     private static long ticks(int millis, int tickMillis) {
         return Math.max(2, millis / tickMillis);
-    }
-
-    /** Records that a new target was announced, which the transfer may adopt later. */
-    public void onTargetAnnounced(long tick) {
-        targetAnnouncedTick = tick;
     }
 
     public void onTransferStarted(long tick) {
@@ -113,15 +99,5 @@ public final class TransferUrgency {
     public boolean mayKeepTarget(long tick, long roundTrip) {
         return tick - targetAdoptedTick
                 < (urgent ? Math.min(targetHoldTicks, TARGET_HOLD_ROUND_TRIPS * roundTrip) : targetHoldTicks);
-    }
-
-    /**
-     * Returns whether the transfer should run unthrottled.
-     *
-     * @param bytes the bytes received since the transfer started
-     */
-    public boolean isUnthrottled(long tick, long bytes) {
-        boolean alone = tick - targetAnnouncedTick >= peersIdleTicks;
-        return urgent || alone || bytes < UNTHROTTLED_BYTES;
     }
 }

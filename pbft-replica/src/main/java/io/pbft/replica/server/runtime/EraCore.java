@@ -103,9 +103,7 @@ final class EraCore {
                 listener,
                 this::runReplyTask,
                 context.ledger.map(LedgerSink.class::cast).orElse(LedgerSink.NONE));
-        CpuTransferThrottle throttle = context.resources.add(CpuTransferThrottle.ofThisProcess(
-                context.options.ownProcess() ? JitCompilerThreads::lowerPriority : () -> {}));
-        return new ReplicaDriver(start.config(), parts.core(), start.recovered().reserved(), seams, throttle);
+        return new ReplicaDriver(start.config(), parts.core(), start.recovered().reserved(), seams);
     }
 
     private CoreLoop createCoreLoop(LostVoteDetector ownVotes, Admission admission) {

@@ -7,123 +7,98 @@ import org.junit.jupiter.api.Test;
 class TransferUrgencyTest {
     private static final int TICK_MILLIS = 10;
     private static final int KEPT_MILLIS = 20_000;
-    private static final int ALONE = TransferUrgency.PEERS_IDLE_MILLIS / TICK_MILLIS;
     private static final int SOON = TransferUrgency.FOLLOW_UP_MILLIS / TICK_MILLIS;
     private static final int KEPT = KEPT_MILLIS / TICK_MILLIS;
 
-    private final TransferUrgency haste = new TransferUrgency(TICK_MILLIS, KEPT_MILLIS);
+    private final TransferUrgency urgency = new TransferUrgency(TICK_MILLIS, KEPT_MILLIS);
 
-    private boolean hurriesWithMuch(long tick) {
-        return haste.isUnthrottled(tick, TransferUrgency.UNTHROTTLED_BYTES);
-    }
-
-    @Test
-    void largeTransferIsThrottledWhilePeersAdvance() {
-        haste.onTargetAnnounced(0);
-        haste.onTransferStarted(0);
-        assertThat(haste.isUnthrottled(0, TransferUrgency.UNTHROTTLED_BYTES - 1))
-                .isTrue();
-        assertThat(hurriesWithMuch(ALONE - 1)).isFalse();
-        assertThat(hurriesWithMuch(ALONE)).isTrue();
-        haste.onTargetAnnounced(ALONE);
-        assertThat(hurriesWithMuch(ALONE)).isFalse();
+    /** Only an urgent transfer gives up a target that it has just adopted. */
+    private boolean isUrgent(long tick) {
+        return !urgency.mayKeepTarget(tick, 0);
     }
 
     @Test
     void targetIsKeptForConfiguredTime() {
-        haste.onTransferStarted(5);
-        assertThat(haste.mayKeepTarget(5 + KEPT - 1, 0)).isTrue();
-        assertThat(haste.mayKeepTarget(5 + KEPT, 0)).isFalse();
+        urgency.onTransferStarted(5);
+        assertThat(urgency.mayKeepTarget(5 + KEPT - 1, 0)).isTrue();
+        assertThat(urgency.mayKeepTarget(5 + KEPT, 0)).isFalse();
     }
 
     @Test
     void urgentTargetIsKeptForSeveralRoundTrips() {
-        haste.onTransferFinished(0);
-        haste.onTransferStarted(0);
+        urgency.onTransferFinished(0);
+        urgency.onTransferStarted(0);
         long roundTrip = 20;
         long until = TransferUrgency.TARGET_HOLD_ROUND_TRIPS * roundTrip;
-        assertThat(haste.mayKeepTarget(until - 1, roundTrip)).isTrue();
-        assertThat(haste.mayKeepTarget(until, roundTrip)).isFalse();
-        assertThat(haste.mayKeepTarget(KEPT, KEPT)).isFalse();
+        assertThat(urgency.mayKeepTarget(until - 1, roundTrip)).isTrue();
+        assertThat(urgency.mayKeepTarget(until, roundTrip)).isFalse();
+        assertThat(urgency.mayKeepTarget(KEPT, KEPT)).isFalse();
     }
 
     @Test
     void transferSoonAfterPreviousOneIsUrgent() {
-        haste.onTransferFinished(0);
-        haste.onTargetAnnounced(SOON);
-        haste.onTransferStarted(SOON - 1);
-        assertThat(hurriesWithMuch(SOON)).isTrue();
-        assertThat(haste.mayKeepTarget(SOON, 0)).isFalse();
-        haste.onTransferStarted(SOON);
-        assertThat(hurriesWithMuch(SOON)).isFalse();
+        urgency.onTransferFinished(0);
+        urgency.onTransferStarted(SOON - 1);
+        assertThat(isUrgent(SOON)).isTrue();
+        urgency.onTransferStarted(SOON);
+        assertThat(isUrgent(SOON)).isFalse();
     }
 
     @Test
     void transferThatDoesNotConvergeIsUrgent() {
-        haste.onTransferStarted(0);
-        haste.onRetarget(SOON, 1_600);
-        haste.onRetarget(2 * SOON, 1_500);
-        haste.onTargetAnnounced(2 * SOON);
-        assertThat(hurriesWithMuch(2 * SOON)).as("progress of one sixteenth").isFalse();
-        haste.onRetarget(3 * SOON, 1_450);
-        haste.onTargetAnnounced(3 * SOON);
-        assertThat(hurriesWithMuch(3 * SOON))
-                .as("progress of less than one sixteenth")
-                .isTrue();
-        haste.onRetarget(4 * SOON, 10);
-        haste.onTargetAnnounced(4 * SOON);
-        assertThat(hurriesWithMuch(4 * SOON))
-                .as("urgent until the transfer ends")
-                .isTrue();
+        urgency.onTransferStarted(0);
+        urgency.onRetarget(SOON, 1_600);
+        urgency.onRetarget(2 * SOON, 1_500);
+        assertThat(isUrgent(2 * SOON)).as("progress of one sixteenth").isFalse();
+        urgency.onRetarget(3 * SOON, 1_450);
+        assertThat(isUrgent(3 * SOON)).as("progress of less than one sixteenth").isTrue();
+        urgency.onRetarget(4 * SOON, 10);
+        assertThat(isUrgent(4 * SOON)).as("urgent until the transfer ends").isTrue();
     }
 
     /** The peers create the next checkpoint before they have served any part of the current one. */
     @Test
     void shortLivedTargetDoesNotMakeTransferUrgent() {
-        haste.onTransferStarted(0);
-        haste.onRetarget(KEPT, 1_600);
-        haste.onRetarget(KEPT + 1, 1_600);
-        haste.onRetarget(KEPT + 2, -1);
-        haste.onRetarget(2 * KEPT, 800);
-        haste.onRetarget(2 * KEPT + 1, 800);
-        haste.onTargetAnnounced(2 * KEPT + 1);
-        assertThat(hurriesWithMuch(2 * KEPT + 1)).isFalse();
+        urgency.onTransferStarted(0);
+        urgency.onRetarget(KEPT, 1_600);
+        urgency.onRetarget(KEPT + 1, 1_600);
+        urgency.onRetarget(KEPT + 2, -1);
+        urgency.onRetarget(2 * KEPT, 800);
+        urgency.onRetarget(2 * KEPT + 1, 800);
+        assertThat(isUrgent(2 * KEPT + 1)).isFalse();
     }
 
     /** The newest target has not yet found most of the entries that are available locally. */
     @Test
     void convergenceUsesBestTargetOfPeriod() {
-        haste.onTransferStarted(0);
-        haste.onRetarget(KEPT, 1_600);
-        haste.onRetarget(KEPT + SOON - 1, 800);
-        haste.onRetarget(KEPT + SOON, 1_600);
-        haste.onTargetAnnounced(KEPT + SOON);
-        assertThat(hurriesWithMuch(KEPT + SOON)).isFalse();
+        urgency.onTransferStarted(0);
+        urgency.onRetarget(KEPT, 1_600);
+        urgency.onRetarget(KEPT + SOON - 1, 800);
+        urgency.onRetarget(KEPT + SOON, 1_600);
+        assertThat(isUrgent(KEPT + SOON)).isFalse();
     }
 
     /** Each target is superseded before its root arrives. */
     @Test
     void transferThatNeverReceivesRootIsUrgent() {
-        haste.onTransferStarted(0);
-        haste.onRetarget(KEPT, 1_600);
+        urgency.onTransferStarted(0);
+        urgency.onRetarget(KEPT, 1_600);
         for (long tick = KEPT; tick < KEPT + SOON; tick++) {
-            haste.onTargetAnnounced(tick);
-            haste.onRetarget(tick, -1);
-            assertThat(hurriesWithMuch(tick)).isFalse();
+            urgency.onRetarget(tick, -1);
+            assertThat(isUrgent(tick)).isFalse();
         }
-        haste.onRetarget(KEPT + SOON, -1);
-        assertThat(hurriesWithMuch(KEPT + SOON)).isTrue();
+        urgency.onRetarget(KEPT + SOON, -1);
+        assertThat(isUrgent(KEPT + SOON)).isTrue();
     }
 
     @Test
     void continuouslyShortLivedTargetsMakeTransferUrgent() {
-        haste.onTransferStarted(0);
+        urgency.onTransferStarted(0);
         long tick = 0;
-        while (!hurriesWithMuch(tick)) {
+        while (!isUrgent(tick)) {
             assertThat(tick).isLessThan(3 * SOON);
             tick += 10;
-            haste.onTargetAnnounced(tick);
-            haste.onRetarget(tick, 1_600);
+            urgency.onRetarget(tick, 1_600);
         }
         assertThat(tick).isGreaterThan(SOON);
     }
