@@ -100,7 +100,7 @@ public final class Replicas implements AutoCloseable {
         ids().forEach(id -> awaitVoting(id, era));
     }
 
-    /** Waits until each running replica is connected to all the others. */
+    /** Waits until each running replica is connected to all of its running peers. */
     public void awaitConnected() {
         awaitAll(
                 "the replicas are connected",
