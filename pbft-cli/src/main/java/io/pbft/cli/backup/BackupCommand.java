@@ -100,10 +100,11 @@ public final class BackupCommand implements Callable<Integer> {
                         + earliest + ", so verify this backup with a cluster.json of that era or a later one."
                         + " A replica that has been a member for longer may have all proofs");
             }
+            ReplicaFolder folder = ReplicaFolder.of(clusterDir.path(), source.replica());
+            JarReminder.print(folder, state, err);
             if (cluster.parameters().hasLedger()) {
                 err.println("pbft: a backup contains the state, but not the ledger. To keep the history, run an "
-                        + "observer or copy "
-                        + ReplicaFolder.of(clusterDir.path(), source.replica()).ledger());
+                        + "observer or copy " + folder.ledger());
             }
             ProgressReporter progress =
                     new ProgressReporter(err, "written", source.header().entryCount());

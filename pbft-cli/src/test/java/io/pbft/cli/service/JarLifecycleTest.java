@@ -164,6 +164,7 @@ class JarLifecycleTest {
         }
         assertThat(call()).isEqualTo("one");
         certify(dir);
+        assertThat(backupNotes(dir)).contains("Copy the jar with the service echo (SHA-256 " + TestJars.sha256(first));
         for (int id = 3; id >= 0; id--) {
             start(dir, id, both, jars(0));
         }
@@ -178,6 +179,10 @@ class JarLifecycleTest {
         assertThat(call()).isEqualTo("three");
 
         certify(dir);
+        assertThat(backupNotes(dir))
+                .contains("version 3 of the service echo (SHA-256 " + TestJars.sha256(third))
+                .contains("Copy " + dir.resolve("replica-0/kept-jars"))
+                .doesNotContain(TestJars.sha256(both));
         for (int id = 3; id >= 0; id--) {
             start(dir, id, jars(0));
             assertThat(call()).isEqualTo("three");
@@ -552,6 +557,15 @@ class JarLifecycleTest {
                 LedgerLocation.open(dir.resolve("replica-0/ledger").toString()));
         Eventually.holds("the ledger has its head", () -> ledger.head().join().seq() >= seq);
         return backup;
+    }
+
+    /** Takes a backup, and returns its standard error. */
+    private String backupNotes(Path dir) {
+        CommandRun backup =
+                CommandRun.of("backup", "--strict", "--dir", dir, "--id", 0, temp.resolve("file-" + files++));
+        assertThat(backup.exit()).as(backup.err()).isZero();
+        assertThat(backup.out()).hasLineCount(2).doesNotContain("SHA-256");
+        return backup.err();
     }
 
     private CommandRun replay(Path dir, Path... services) {
