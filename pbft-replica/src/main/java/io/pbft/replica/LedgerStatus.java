@@ -2,6 +2,7 @@ package io.pbft.replica;
 
 import com.fasterxml.jackson.annotation.JsonIgnoreProperties;
 import org.jetbrains.annotations.ApiStatus;
+import org.jspecify.annotations.Nullable;
 
 /**
  * The status of a replica's copy of the ledger.
@@ -11,11 +12,18 @@ import org.jetbrains.annotations.ApiStatus;
  * @param missingProofs the number of era transition proofs up to the newest head that it has yet to verify
  * @param corruptions the number of times that it has found a corrupt file in this era
  * @param bytesPerDay the growth in the last one or two hours, or 0 during the first minute
+ * @param prunedEntries the end of the entries whose bodies were pruned or given up, or null before release 0.9.0
  */
 @JsonIgnoreProperties(ignoreUnknown = true)
 @ApiStatus.Internal
 @SuppressWarnings("exports")
-public record LedgerStatus(long entries, long missingEntries, long missingProofs, long corruptions, long bytesPerDay) {
+public record LedgerStatus(
+        long entries,
+        long missingEntries,
+        long missingProofs,
+        long corruptions,
+        long bytesPerDay,
+        @Nullable Long prunedEntries) {
     public boolean hasGaps() {
         return missingEntries > 0 || missingProofs > 0;
     }

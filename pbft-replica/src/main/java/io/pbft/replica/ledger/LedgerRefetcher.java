@@ -196,6 +196,11 @@ final class LedgerRefetcher {
         CheckpointCertificate newest = directory.inventory().newestHead();
         long missingProofs = Math.max(0, HeadFrames.era(newest) - provenEra());
         return new LedgerStatus(
-                HeadFrames.tree(newest).size(), directory.gaps().count(), missingProofs, corruptions, bytesPerDay);
+                HeadFrames.tree(newest).size(),
+                directory.gaps().count(),
+                missingProofs,
+                corruptions,
+                bytesPerDay,
+                directory.prunedAtOrAfter(0).orElse(0));
     }
 }

@@ -351,6 +351,7 @@ class VoterLedgerTest {
             prune(pruned, LedgerLayout.SEGMENT_ENTRIES);
             runSeconds(2);
             assertThat(voter.status().missingEntries()).isEqualTo(peer == 1 ? 5 : 0);
+            assertThat(voter.status().prunedEntries()).isEqualTo(peer == 1 ? 0 : LedgerLayout.SEGMENT_ENTRIES);
             assertThat(new LedgerReader(LedgerSource.of(files)).pruned().join())
                     .isEqualTo(peer == 1 ? 0 : LedgerLayout.SEGMENT_ENTRIES);
         }
