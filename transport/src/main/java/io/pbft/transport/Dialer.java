@@ -5,6 +5,7 @@ import io.netty.channel.Channel;
 import io.netty.channel.ChannelFuture;
 import io.netty.channel.ChannelOption;
 import io.netty.channel.EventLoop;
+import io.netty.util.concurrent.Future;
 import io.pbft.protocol.NodeId;
 import io.pbft.transport.dial.Backoff;
 import io.pbft.transport.dial.ConnectedAddresses;
@@ -21,6 +22,7 @@ import java.util.SplittableRandom;
 import java.util.concurrent.RejectedExecutionException;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicInteger;
+import java.util.function.Consumer;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
@@ -49,6 +51,7 @@ final class Dialer {
     private final ConnectedAddresses connectedAddresses;
     private final DialLimiter limiter;
     private final EventLoop eventLoop;
+    private final Consumer<OutOfMemoryError> onFailure;
     private volatile boolean stopped;
     private volatile boolean singleAttempt;
     private volatile @Nullable String lastFailure;
@@ -61,7 +64,8 @@ final class Dialer {
             TransportConfig.Timing timing,
             TransportCounters counters,
             TransportThreads threads,
-            EventLoop eventLoop) {
+            EventLoop eventLoop,
+            Consumer<OutOfMemoryError> onFailure) {
         this.peer = peer;
         this.address = address;
         this.bootstrap = bootstrap;
@@ -70,6 +74,7 @@ final class Dialer {
         this.connectedAddresses = threads.connectedAddresses();
         this.limiter = threads.dialLimiter();
         this.eventLoop = eventLoop;
+        this.onFailure = onFailure;
         this.backoff = new Backoff(timing.reconnectMillisMin(), timing.reconnectMillisMax(), new SplittableRandom());
     }
 
@@ -122,10 +127,27 @@ final class Dialer {
 
     private void executeUnlessClosing(Runnable task) {
         try {
-            eventLoop.execute(task);
+            eventLoop.execute(guarded(task));
         } catch (RejectedExecutionException e) {
             LOG.debug("not dialling {} because the transport is closing", peer);
         }
+    }
+
+    /** Each step schedules the next one, so a step that fails would end the dialling unnoticed. */
+    private Runnable guarded(Runnable step) {
+        return () -> {
+            try {
+                step.run();
+            } catch (OutOfMemoryError e) {
+                onFailure.accept(e);
+                throw e;
+            }
+        };
+    }
+
+    private void whenDone(Future<?> future, Runnable step) {
+        Runnable guardedStep = guarded(step);
+        future.addListener(done -> guardedStep.run());
     }
 
     /** Prefers an address at which a different transport has reached the peer. */
@@ -156,15 +178,15 @@ final class Dialer {
                         ? bootstrap.clone().option(ChannelOption.CONNECT_TIMEOUT_MILLIS, FALLBACK_MILLIS)
                         : bootstrap)
                 .connect(resolved);
-        connecting.addListener(done -> {
-            if (done.isSuccess()) {
+        whenDone(connecting, () -> {
+            if (connecting.isSuccess()) {
                 releaseAfterHandshake(connecting.channel(), resolved);
                 onConnected(connecting.channel());
             } else {
                 dialNext(
                         candidates,
                         Incident.DIAL_FAILED,
-                        earlierCauses + done.cause().getMessage());
+                        earlierCauses + connecting.cause().getMessage());
             }
         });
     }
@@ -196,7 +218,8 @@ final class Dialer {
             limiter.release(address);
             return;
         }
-        ssl.handshakeFuture().addListener(handshake -> {
+        Future<Channel> handshake = ssl.handshakeFuture();
+        whenDone(handshake, () -> {
             if (handshake.isSuccess()) {
                 connectedAddresses.add(peer, resolved);
                 channel.closeFuture().addListener(closed -> {
@@ -247,7 +270,7 @@ final class Dialer {
             return;
         }
         long since = System.nanoTime();
-        channel.closeFuture().addListener(closed -> {
+        whenDone(channel.closeFuture(), () -> {
             backoff.onConnectionClosed(TimeUnit.NANOSECONDS.toMillis(System.nanoTime() - since));
             scheduleRedial();
         });
@@ -258,6 +281,6 @@ final class Dialer {
         if (stopped || singleAttempt || eventLoop.isShuttingDown()) {
             return;
         }
-        eventLoop.schedule(this::resolveAndDial, backoff.nextMillis(), TimeUnit.MILLISECONDS);
+        eventLoop.schedule(guarded(this::resolveAndDial), backoff.nextMillis(), TimeUnit.MILLISECONDS);
     }
 }

@@ -48,4 +48,7 @@ public interface FrameHandler {
 
     /** Reports, once per keep-alive interval, that {@code client} has a large backlog and read none of it. */
     default void onClientNotReading(NodeId client) {}
+
+    /** Reports that dialling a peer ran out of memory. The transport may never dial that peer again. */
+    default void onDialerFailed(OutOfMemoryError cause) {}
 }

@@ -327,9 +327,9 @@ final class PeerConnection extends ByteToMessageDecoder implements InboundConnec
         context = added;
         roundTripMillis = peer.isReplica() ? Sockets.roundTripMillis(added.channel()) : 0;
         lastReadNanos = System.nanoTime();
+        Runnable keepAlive = new PeriodicTask("the keep-alive of a connection", this::keepAliveTick);
         keepAliveTask = added.executor()
-                .scheduleAtFixedRate(
-                        this::keepAliveTick, timing.pingMillis(), timing.pingMillis(), TimeUnit.MILLISECONDS);
+                .scheduleAtFixedRate(keepAlive, timing.pingMillis(), timing.pingMillis(), TimeUnit.MILLISECONDS);
         if (!outgoing) {
             establish();
             if (!closed) {

@@ -33,6 +33,7 @@ import java.util.TreeMap;
 import java.util.concurrent.ScheduledExecutorService;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.function.Consumer;
 import java.util.function.Predicate;
 import java.util.function.Supplier;
 import javax.net.ssl.SSLEngine;
@@ -515,7 +516,8 @@ public final class Transport implements AutoCloseable {
                         installPipeline(channel, engines, peer::equals, true, () -> {});
                     }
                 });
-        return new Dialer(peer, address, bootstrap, config.timing(), counters, threads, eventLoop);
+        Consumer<OutOfMemoryError> onFailure = cause -> connections.handler().onDialerFailed(cause);
+        return new Dialer(peer, address, bootstrap, config.timing(), counters, threads, eventLoop, onFailure);
     }
 
     private void installPipeline(

@@ -2,6 +2,9 @@ package io.pbft.transport;
 
 import static io.pbft.transport.TransportFixture.R0;
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.mockito.ArgumentMatchers.any;
+import static org.mockito.Mockito.doThrow;
+import static org.mockito.Mockito.mock;
 
 import io.netty.bootstrap.Bootstrap;
 import io.netty.channel.ChannelException;
@@ -10,7 +13,9 @@ import io.netty.channel.EventLoop;
 import io.pbft.transport.dial.DialLimiter;
 import java.net.InetAddress;
 import java.net.InetSocketAddress;
+import java.net.SocketAddress;
 import java.nio.channels.ServerSocketChannel;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.atomic.AtomicInteger;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
@@ -43,7 +48,8 @@ class DialerTest {
                     new TransportConfig.Timing(600_000, 500, 600_000, 1, 2),
                     new TransportCounters(),
                     threads,
-                    eventLoop);
+                    eventLoop,
+                    cause -> {});
 
             dialer.start();
 
@@ -52,6 +58,28 @@ class DialerTest {
                 assertThat(connection.isConnected()).isTrue();
                 assertThat(attempts).hasValue(FAILURES + 1);
             }
+        }
+    }
+
+    @Test
+    @Timeout(20)
+    void dialerReportsThatItRanOutOfMemory() throws Exception {
+        OutOfMemoryError error = new OutOfMemoryError("injected");
+        Bootstrap bootstrap = mock(Bootstrap.class);
+        doThrow(error).when(bootstrap).connect(any(SocketAddress.class));
+        CompletableFuture<Throwable> reported = new CompletableFuture<>();
+        try (TransportThreads threads = new TransportThreads("dialer", 1)) {
+            new Dialer(
+                            R0,
+                            new InetSocketAddress(InetAddress.getLoopbackAddress(), 0),
+                            bootstrap,
+                            new TransportConfig.Timing(600_000, 500, 600_000, 1, 2),
+                            new TransportCounters(),
+                            threads,
+                            threads.eventLoops().next(),
+                            reported::complete)
+                    .start();
+            assertThat(reported.get()).isSameAs(error);
         }
     }
 }

@@ -57,7 +57,8 @@ public final class BackgroundScrubber implements AutoCloseable {
      * Starts scanning continuously.
      *
      * @param pass the target duration of one pass, if the disk is fast enough
-     * @param onFailure called once, on the scrub thread, for corruption that cannot be refetched. The scrub then stops
+     * @param onFailure called once, on the scrub thread, for corruption that cannot be refetched or a lack of memory. The
+     *     scrub then stops
      */
     public static BackgroundScrubber start(
             SegmentJournal journal, LmdbStateStore state, Duration pass, Consumer<StorageFailure> onFailure) {
@@ -71,6 +72,8 @@ public final class BackgroundScrubber implements AutoCloseable {
     }
 
     private void run() {
+        Consumer<Throwable> reporter =
+                cause -> onFailure.accept(StorageFailure.internal("the scrub failed: " + cause, cause));
         try {
             while (closeSignal.getCount() > 0) {
                 runPass();
@@ -79,6 +82,8 @@ public final class BackgroundScrubber implements AutoCloseable {
             onFailure.accept(failure);
         } catch (IOException e) {
             onFailure.accept(new StorageFailure("cannot scrub a file (" + IoErrors.reason(e) + ")", e));
+        } catch (OutOfMemoryError e) {
+            Threads.reportFailure(e, reporter);
         } catch (InterruptedException e) {
             LOG.debug("interrupted", e);
         }

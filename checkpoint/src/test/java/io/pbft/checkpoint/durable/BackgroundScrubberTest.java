@@ -2,6 +2,10 @@ package io.pbft.checkpoint.durable;
 
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
+import static org.mockito.Mockito.mock;
+import static org.mockito.Mockito.timeout;
+import static org.mockito.Mockito.verify;
+import static org.mockito.Mockito.when;
 
 import io.pbft.checkpoint.StorageFailure;
 import io.pbft.checkpoint.io.IntegrityCheckReader;
@@ -557,5 +561,19 @@ class BackgroundScrubberTest {
         }
         journal.close();
         assertWhole(store);
+    }
+
+    @Test
+    void scrubReportsThatItRanOutOfMemory() throws IOException {
+        OutOfMemoryError error = new OutOfMemoryError("injected");
+        LmdbStateStore store = mock(LmdbStateStore.class);
+        when(store.fileBytes()).thenThrow(error);
+        BackgroundScrubber scrub =
+                BackgroundScrubber.start(mock(SegmentJournal.class), store, Duration.ZERO, failures::add);
+        verify(store, timeout(30_000)).fileBytes();
+        scrub.close();
+        assertThat(failures)
+                .singleElement()
+                .matches(failure -> failure.isInternal() && error.equals(failure.getCause()));
     }
 }

@@ -1,6 +1,7 @@
 package io.pbft.cli.run;
 
 import io.pbft.transport.DaemonThreads;
+import io.pbft.transport.PeriodicTask;
 import java.lang.management.ManagementFactory;
 import java.lang.management.MemoryPoolMXBean;
 import java.lang.management.MemoryType;
@@ -49,8 +50,9 @@ final class HeapTrimmer {
     }
 
     private void monitorLoop() {
+        Runnable check = new PeriodicTask("the trimming of the heap", this::collectIfNeeded);
         while (true) {
-            collectIfNeeded();
+            check.run();
             try {
                 Thread.sleep(INTERVAL_MILLIS);
             } catch (InterruptedException e) {

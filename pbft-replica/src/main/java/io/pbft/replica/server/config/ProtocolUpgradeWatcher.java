@@ -8,6 +8,7 @@ import io.pbft.replica.core.ExecutionParameters;
 import io.pbft.replica.core.GenesisRegistry;
 import io.pbft.replica.server.ReplicaFolder;
 import io.pbft.transport.DaemonThreads;
+import io.pbft.transport.PeriodicTask;
 import java.nio.file.Files;
 import java.util.ArrayList;
 import java.util.List;
@@ -54,8 +55,8 @@ public final class ProtocolUpgradeWatcher implements AutoCloseable {
         this.onPrepared = onPrepared;
         this.pollExecutor = Executors.newSingleThreadScheduledExecutor(DaemonThreads.factory("pbft-preparation"));
         if (!currentConfig.get().administrators().exist()) {
-            var unused =
-                    pollExecutor.scheduleWithFixedDelay(this::poll, POLL_MILLIS, POLL_MILLIS, TimeUnit.MILLISECONDS);
+            Runnable check = new PeriodicTask("the check for a prepared upgrade", this::poll);
+            var unused = pollExecutor.scheduleWithFixedDelay(check, POLL_MILLIS, POLL_MILLIS, TimeUnit.MILLISECONDS);
         }
     }
 
@@ -64,8 +65,8 @@ public final class ProtocolUpgradeWatcher implements AutoCloseable {
             ClusterConfig running = currentConfig.get();
             ClusterConfig prepared = applyPreparedUpgrade(directory, running);
             if (prepared.administrators().exist()) {
-                pollExecutor.shutdown();
                 onPrepared.accept(prepared);
+                pollExecutor.shutdown();
             }
         } catch (ConfigException | StorageFailure e) {
             LOG.warn("cannot prepare the replica for the protocol upgrade: {}", e.getMessage());

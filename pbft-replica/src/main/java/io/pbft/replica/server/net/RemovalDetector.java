@@ -1,5 +1,6 @@
 package io.pbft.replica.server.net;
 
+import io.pbft.transport.PeriodicTask;
 import io.pbft.transport.Transport;
 import java.util.concurrent.Future;
 import java.util.concurrent.TimeUnit;
@@ -28,10 +29,10 @@ public final class RemovalDetector implements AutoCloseable {
     public RemovalDetector(Transport transport, BooleanSupplier lacksQuorum) {
         this.transport = transport;
         this.lacksQuorum = lacksQuorum;
+        Runnable check = new PeriodicTask("the check for a missed removal", this::probeIfNoQuorum);
         this.scheduledCheck = transport
                 .executor()
-                .scheduleWithFixedDelay(
-                        this::probeIfNoQuorum, CHECK_INTERVAL_SECONDS, CHECK_INTERVAL_SECONDS, TimeUnit.SECONDS);
+                .scheduleWithFixedDelay(check, CHECK_INTERVAL_SECONDS, CHECK_INTERVAL_SECONDS, TimeUnit.SECONDS);
     }
 
     private void probeIfNoQuorum() {

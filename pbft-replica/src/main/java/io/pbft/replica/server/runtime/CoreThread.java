@@ -14,13 +14,16 @@ import java.util.concurrent.atomic.AtomicBoolean;
  * Thread-safe.
  */
 interface CoreThread {
-    /** The work to run. Both methods are called only on the core's thread. */
+    /** The work to run. Its methods are called only on the core's thread. */
     interface Work {
         /** Runs one pass and returns whether to continue. */
         boolean runPass(boolean mayWait);
 
         /** Returns the time until the next pass is due if no work arrives. */
         long nanosUntilNextPass();
+
+        /** Halts the replica, because no further pass can be scheduled. */
+        void halt(Throwable cause);
     }
 
     /** Starts running passes. */
@@ -110,9 +113,17 @@ interface CoreThread {
 
         /** Runs a pass on every tick, even if no work has arrived. */
         private void tick() {
-            runPass();
-            if (!stopped) {
-                var unused = eventLoop.schedule(this::tick, work.nanosUntilNextPass(), TimeUnit.NANOSECONDS);
+            try {
+                runPass();
+                if (!stopped) {
+                    var unused = eventLoop.schedule(this::tick, work.nanosUntilNextPass(), TimeUnit.NANOSECONDS);
+                }
+            } catch (RejectedExecutionException e) {
+                stopped = true;
+            } catch (RuntimeException | Error cause) {
+                // The event loop would discard the failure, and the replica would continue without timeouts.
+                stopped = true;
+                work.halt(cause);
             }
         }
 

@@ -1,5 +1,6 @@
 package io.pbft.replica.server.runtime;
 
+import io.pbft.checkpoint.io.Threads;
 import io.pbft.protocol.ClusterConfig;
 import io.pbft.replica.core.Input;
 import io.pbft.replica.driver.ReplicaDriver;
@@ -19,6 +20,7 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.ConcurrentSkipListSet;
+import java.util.function.Consumer;
 import java.util.function.Supplier;
 
 /** Contains the identity, the inbox and the counters that the parts of an {@link EraServer} share. */
@@ -49,6 +51,7 @@ final class EraContext {
     volatile Optional<ExecutedBatches> executedBatches = Optional.empty();
 
     private final Supplier<ReplicaDriver> driver;
+    private final Consumer<Throwable> haltSubmitter = this::submitHalt;
 
     /** @param driver supplies the driver, which is created after the storage and the network that report to it */
     EraContext(
@@ -106,6 +109,10 @@ final class EraContext {
 
     /** Halts the replica on the core's thread. Any thread may call this method. */
     void halt(Throwable cause) {
+        Threads.reportFailure(cause, haltSubmitter);
+    }
+
+    private void submitHalt(Throwable cause) {
         inbox.execute(() -> driver().halt(cause));
     }
 }

@@ -173,6 +173,11 @@ final class EraCore {
             public long nanosUntilNextPass() {
                 return loop.untilTickNanos();
             }
+
+            @Override
+            public void halt(Throwable cause) {
+                driver.halt(cause);
+            }
         };
         return context.options.verifierThreads() == 0
                 ? CoreThread.onEventLoop(transport.executor(), context.inbox, work)

@@ -15,6 +15,7 @@ import io.pbft.replica.ledger.files.LedgerFiles;
 import io.pbft.replica.server.ReplicaServer;
 import io.pbft.replica.server.files.ProofFiles;
 import io.pbft.transport.DaemonThreads;
+import io.pbft.transport.PeriodicTask;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.Optional;
@@ -82,7 +83,8 @@ final class EraLedger implements AutoCloseable {
 
     void start(Config config, Recovered recovered) {
         ledger.start(config, recovered);
-        var unused = thread.scheduleWithFixedDelay(ledger::tick, 0, VoterLedger.TICK_MILLIS, TimeUnit.MILLISECONDS);
+        Runnable tick = new PeriodicTask("the maintenance of the ledger", ledger::tick);
+        var unused = thread.scheduleWithFixedDelay(tick, 0, VoterLedger.TICK_MILLIS, TimeUnit.MILLISECONDS);
     }
 
     /** Lets the queued tasks finish, so that the last head is published. Call it after the state store is idle. */

@@ -216,6 +216,11 @@ final class EraNetwork {
         }
 
         @Override
+        public void onDialerFailed(OutOfMemoryError cause) {
+            context.halt(cause);
+        }
+
+        @Override
         public void onClientNotReading(NodeId client) {
             clusterMonitor.get().abuseTracker().onClientNotReading(client);
         }

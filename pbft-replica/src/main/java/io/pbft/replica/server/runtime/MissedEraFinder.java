@@ -14,6 +14,7 @@ import io.pbft.replica.server.files.ProofFiles;
 import io.pbft.replica.server.status.Readiness;
 import io.pbft.transport.DaemonThreads;
 import io.pbft.transport.Incident;
+import io.pbft.transport.PeriodicTask;
 import io.pbft.transport.Transport;
 import io.pbft.transport.TransportConfig;
 import io.pbft.transport.discovery.AnnouncedEra;
@@ -53,6 +54,10 @@ final class MissedEraFinder implements AutoCloseable {
     private final Set<Integer> membersFarAhead = ConcurrentHashMap.newKeySet();
 
     private volatile Runnable stopAction = () -> {};
+
+    // Only the searching thread uses these two fields.
+    private long unknownKeys;
+    private long pauseSeconds = CHECK_INTERVAL_SECONDS;
 
     /**
      * @param connectedMembers the members that are connected at any time
@@ -95,25 +100,29 @@ final class MissedEraFinder implements AutoCloseable {
         }
     }
 
-    /** Unknown keys trigger a search even with a quorum, because that quorum may consist of retired keys. */
     private void runChecks(Transport transport, Bytes greeting) {
-        long unknownKeys = transport.stats().count(Incident.REFUSED_KEY);
-        long pauseSeconds = CHECK_INTERVAL_SECONDS;
+        unknownKeys = transport.stats().count(Incident.REFUSED_KEY);
+        Runnable check = new PeriodicTask("the search for missed eras", () -> check(transport, greeting));
         try {
             while (true) {
                 TimeUnit.SECONDS.sleep(pauseSeconds);
-                long before = unknownKeys;
-                unknownKeys = transport.stats().count(Incident.REFUSED_KEY);
-                boolean mayLag = unknownKeys > before
-                        || !membersFarAhead.isEmpty()
-                        || !Readiness.hasQuorum(cluster.quorum(), connectedMembers.size());
-                if (mayLag) {
-                    queryPeersForProofs(greeting);
-                }
-                pauseSeconds = mayLag ? Math.min(2 * pauseSeconds, PAUSE_SECONDS_MAX) : CHECK_INTERVAL_SECONDS;
+                check.run();
             }
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
+        }
+    }
+
+    /** Unknown keys trigger a search even with a quorum, because that quorum may consist of retired keys. */
+    private void check(Transport transport, Bytes greeting) {
+        long before = unknownKeys;
+        unknownKeys = transport.stats().count(Incident.REFUSED_KEY);
+        boolean mayLag = unknownKeys > before
+                || !membersFarAhead.isEmpty()
+                || !Readiness.hasQuorum(cluster.quorum(), connectedMembers.size());
+        pauseSeconds = mayLag ? Math.min(2 * pauseSeconds, PAUSE_SECONDS_MAX) : CHECK_INTERVAL_SECONDS;
+        if (mayLag) {
+            queryPeersForProofs(greeting);
         }
     }
 

@@ -30,6 +30,7 @@ import io.pbft.replica.votes.VoteReport;
 import io.pbft.transport.DaemonThreads;
 import io.pbft.transport.InboundConnection;
 import io.pbft.transport.Lane;
+import io.pbft.transport.PeriodicTask;
 import io.pbft.transport.dial.NameResolver;
 import java.io.IOException;
 import java.net.InetSocketAddress;
@@ -164,7 +165,8 @@ public final class ClusterMonitor implements AutoCloseable {
     /** Starts polling. {@code listening} is this replica's bind address. */
     public void start(InetSocketAddress listening) {
         findLoopbackHint(listening, addresses.values(), hint -> schedule(() -> problemLog.setNoQuorumHint(hint)));
-        var unused = scheduler.scheduleWithFixedDelay(this::tick, TICK_MILLIS, TICK_MILLIS, TimeUnit.MILLISECONDS);
+        Runnable poll = new PeriodicTask("replica " + self + ": the poll of its peers' status", this::tick);
+        var unused = scheduler.scheduleWithFixedDelay(poll, TICK_MILLIS, TICK_MILLIS, TimeUnit.MILLISECONDS);
     }
 
     /** Reports a hint, without blocking, if the replica listens on loopback although a peer is on a different machine. */
@@ -193,32 +195,28 @@ public final class ClusterMonitor implements AutoCloseable {
         if (stopped) {
             return;
         }
-        try {
-            ReplicaStatus status = localStatus.get();
-            if (status.state().equals("NORMAL")) {
-                replacedPrimaries.recordView(status.view(), nanoClock.getAsLong());
-            }
-            boolean hasQuorum =
-                    Readiness.hasQuorum(quorum, status.connectedReplicas().size());
-            if (!hasQuorum) {
-                quorumSinceNanos = null;
-            } else if (quorumSinceNanos == null) {
-                quorumSinceNanos = nanoClock.getAsLong();
-            }
-            boolean ready = notReadyReason(status).isEmpty();
-            if (ticks++ % TICKS_BETWEEN_POLLS == 0 || !ready) {
-                for (int other : Stream.concat(status.connectedReplicas().stream(), awaitedLearners(status))
-                        .toList()) {
-                    long nonce = nanoClock.getAsLong();
-                    pendingNonces.put(other, nonce);
-                    sender.send(NodeId.replica(other), Lane.PRIORITY, StatusCodec.encodeRequest(nonce));
-                }
-            }
-            problemLog.logProblemChanges(status, probeResults(), nanoClock.getAsLong());
-            divergence.update(divergentBatch.get());
-        } catch (RuntimeException e) {
-            LOG.error("replica {}: cannot poll the status of its peers", self, e);
+        ReplicaStatus status = localStatus.get();
+        if (status.state().equals("NORMAL")) {
+            replacedPrimaries.recordView(status.view(), nanoClock.getAsLong());
         }
+        boolean hasQuorum =
+                Readiness.hasQuorum(quorum, status.connectedReplicas().size());
+        if (!hasQuorum) {
+            quorumSinceNanos = null;
+        } else if (quorumSinceNanos == null) {
+            quorumSinceNanos = nanoClock.getAsLong();
+        }
+        boolean ready = notReadyReason(status).isEmpty();
+        if (ticks++ % TICKS_BETWEEN_POLLS == 0 || !ready) {
+            for (int other : Stream.concat(status.connectedReplicas().stream(), awaitedLearners(status))
+                    .toList()) {
+                long nonce = nanoClock.getAsLong();
+                pendingNonces.put(other, nonce);
+                sender.send(NodeId.replica(other), Lane.PRIORITY, StatusCodec.encodeRequest(nonce));
+            }
+        }
+        problemLog.logProblemChanges(status, probeResults(), nanoClock.getAsLong());
+        divergence.update(divergentBatch.get());
     }
 
     /** Returns the collector whose report is included in the {@link #healthReport}. */

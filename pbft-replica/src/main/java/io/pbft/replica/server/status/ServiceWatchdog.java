@@ -6,6 +6,7 @@ import io.pbft.replica.limits.ServiceCallTracker;
 import io.pbft.replica.limits.ServiceCallTracker.Call;
 import io.pbft.replica.text.PlainText;
 import io.pbft.transport.DaemonThreads;
+import io.pbft.transport.PeriodicTask;
 import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.Executors;
@@ -50,13 +51,15 @@ public final class ServiceWatchdog implements AutoCloseable {
     public void watchThisThread() {
         Thread thread = Thread.currentThread();
         ServiceCallTracker tracker = ServiceCallTracker.ofThisThread();
+        Runnable check = new PeriodicTask("the check for a stuck service", () -> sample(thread, tracker));
         // A fixed rate would make up for the samples that a pause has skipped.
-        var unused = scheduler.scheduleWithFixedDelay(() -> sample(thread, tracker), 1, 1, TimeUnit.SECONDS);
+        var unused = scheduler.scheduleWithFixedDelay(check, 1, 1, TimeUnit.SECONDS);
     }
 
     /** Also samples the disk. This thread suits that, because it runs neither the core nor the network. */
     public void watch(DiskWatchdog disk) {
-        var unused = scheduler.scheduleWithFixedDelay(disk::sample, 1, 1, TimeUnit.SECONDS);
+        Runnable check = new PeriodicTask("the check for a stalled disk", disk::sample);
+        var unused = scheduler.scheduleWithFixedDelay(check, 1, 1, TimeUnit.SECONDS);
     }
 
     /** Returns the stuck call. The result is empty as soon as that call has returned. */

@@ -61,7 +61,7 @@ final class StatusRateLimiter<Q> {
         if (ofNode == null) {
             ofNode = new LinkedHashMap<>();
             queuedRequests.put(from.peer(), ofNode);
-            scheduler.run(0, () -> respondToNext(from.peer()));
+            scheduleNext(0, from.peer());
         }
         ofNode.keySet().removeIf(InboundConnection::isClosed);
         ofNode.put(from, request);
@@ -90,7 +90,17 @@ final class StatusRateLimiter<Q> {
             responder.accept(to, request);
         } finally {
             long earned = Math.min(PAUSE_FACTOR * (nanoClock.getAsLong() - started), PAUSE_NANOS_MAX);
-            scheduler.run(Math.max(PAUSE_NANOS, earned), () -> respondToNext(node));
+            scheduleNext(Math.max(PAUSE_NANOS, earned), node);
+        }
+    }
+
+    private synchronized void scheduleNext(long nanos, NodeId node) {
+        try {
+            scheduler.run(nanos, () -> respondToNext(node));
+        } catch (OutOfMemoryError e) {
+            // While the node has an entry, none of its requests would start a new task.
+            queuedRequests.remove(node);
+            throw e;
         }
     }
 }

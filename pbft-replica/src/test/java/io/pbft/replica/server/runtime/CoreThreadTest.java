@@ -1,11 +1,19 @@
 package io.pbft.replica.server.runtime;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.mockito.ArgumentMatchers.any;
+import static org.mockito.ArgumentMatchers.anyLong;
+import static org.mockito.Mockito.doThrow;
+import static org.mockito.Mockito.mock;
+import static org.mockito.Mockito.verify;
 
 import io.pbft.replica.server.net.Inbox;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Executors;
+import java.util.concurrent.FutureTask;
+import java.util.concurrent.RejectedExecutionException;
 import java.util.concurrent.ScheduledExecutorService;
 import java.util.concurrent.Semaphore;
 import java.util.concurrent.TimeUnit;
@@ -13,6 +21,7 @@ import java.util.concurrent.atomic.AtomicInteger;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
+import org.mockito.ArgumentCaptor;
 
 @Timeout(60)
 class CoreThreadTest {
@@ -27,6 +36,7 @@ class CoreThreadTest {
         final Semaphore taken = new Semaphore(0);
         final AtomicInteger completions = new AtomicInteger();
         volatile long untilNextNanos = TimeUnit.HOURS.toNanos(1);
+        final CompletableFuture<Throwable> haltCause = new CompletableFuture<>();
         volatile boolean goesOn = true;
 
         @Override
@@ -41,6 +51,11 @@ class CoreThreadTest {
         @Override
         public long nanosUntilNextPass() {
             return untilNextNanos;
+        }
+
+        @Override
+        public void halt(Throwable cause) {
+            haltCause.complete(cause);
         }
     }
 
@@ -94,5 +109,29 @@ class CoreThreadTest {
         turns.taken.drainPermits();
         thread.stop(MILLIS_MAX);
         assertThat(turns.taken.availablePermits()).isZero();
+    }
+
+    @Test
+    void sharedThreadHaltsIfItCannotScheduleTheNextTick() {
+        OutOfMemoryError error = new OutOfMemoryError("injected");
+        startWithFailingSchedule(error);
+        assertThat(turns.haltCause).isCompletedWithValue(error);
+    }
+
+    @Test
+    void closedEventLoopIsNoReasonToHalt() {
+        startWithFailingSchedule(new RejectedExecutionException());
+        assertThat(turns.haltCause).isNotDone();
+    }
+
+    /** Returns after the first tick. Like an executor, it discards a failure of that task. */
+    private void startWithFailingSchedule(Throwable failure) {
+        ScheduledExecutorService failing = mock(ScheduledExecutorService.class);
+        doThrow(failure).when(failing).schedule(any(Runnable.class), anyLong(), any());
+        CoreThread.onEventLoop(failing, inbox, turns).start();
+        ArgumentCaptor<Runnable> tick = ArgumentCaptor.forClass(Runnable.class);
+        verify(failing).execute(tick.capture());
+        new FutureTask<>(tick.getValue(), true).run();
+        assertThat(turns.taken.availablePermits()).isOne();
     }
 }

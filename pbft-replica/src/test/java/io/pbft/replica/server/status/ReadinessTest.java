@@ -12,9 +12,11 @@ import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
+import java.util.concurrent.Semaphore;
 import java.util.concurrent.TimeUnit;
 import java.util.stream.LongStream;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
 
 class ReadinessTest {
@@ -95,6 +97,24 @@ class ReadinessTest {
             assertThat(watch.healthReport().notReady()).contains("the status of its peers");
             seconds[0] = 66;
             assertThat(watch.healthReport().ready()).isTrue();
+        }
+    }
+
+    @Test
+    @Timeout(20)
+    void monitorKeepsPollingAfterItRanOutOfMemory(@TempDir Path folder) throws InterruptedException {
+        Semaphore polls = new Semaphore(0);
+        try (ClusterMonitor watch = new ClusterMonitor(
+                0,
+                NewCluster.at(List.of("a:1", "b:2", "c:3", "d:4")).in(folder),
+                (to, lane, frame) -> true,
+                () -> {
+                    polls.release();
+                    throw new OutOfMemoryError("injected");
+                },
+                folder)) {
+            watch.start(new InetSocketAddress(0));
+            polls.acquire(2);
         }
     }
 

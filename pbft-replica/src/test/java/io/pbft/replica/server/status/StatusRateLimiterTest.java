@@ -27,6 +27,7 @@ class StatusRateLimiterTest {
     }
 
     private long nanosPerAnswer;
+    private boolean outOfMemory;
     private final Deque<Runnable> tasks = new ArrayDeque<>();
     private final List<Long> pauses = new ArrayList<>();
     private final List<String> answered = new ArrayList<>();
@@ -34,11 +35,26 @@ class StatusRateLimiterTest {
             Stream.generate(RecordingClientConnection::new).limit(100).toList();
     private final StatusRateLimiter<String> turns = new StatusRateLimiter<>(
             (nanos, task) -> {
+                if (outOfMemory) {
+                    throw new OutOfMemoryError("injected");
+                }
                 pauses.add(nanos);
                 tasks.add(task);
             },
             () -> answered.size() * nanosPerAnswer,
             (from, question) -> answered.add(connections.indexOf(from) + " " + question));
+
+    @Test
+    void nodeIsServedAgainAfterATaskCouldNotBeScheduled() {
+        turns.submit(connections.get(0), "a");
+        outOfMemory = true;
+        assertThatThrownBy(tasks.remove()::run).isInstanceOf(OutOfMemoryError.class);
+        assertThatThrownBy(() -> turns.submit(connections.get(0), "b")).isInstanceOf(OutOfMemoryError.class);
+        outOfMemory = false;
+        turns.submit(connections.get(0), "c");
+        tasks.remove().run();
+        assertThat(answered).containsExactly("0 a", "0 c");
+    }
 
     @Test
     void expensiveResponseLengthensThePause() {
