@@ -4,6 +4,7 @@ import static io.pbft.cli.ClusterFixture.run;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatIllegalArgumentException;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
+import static org.assertj.core.api.Assumptions.assumeThat;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import io.pbft.cli.ClusterFixture;
@@ -27,8 +28,12 @@ import io.pbft.protocol.message.client.Request;
 import io.pbft.support.text.Json;
 import io.pbft.transport.BufferLimit;
 import java.io.BufferedReader;
+import java.io.ByteArrayInputStream;
 import java.io.IOException;
+import java.io.InputStream;
 import java.io.InputStreamReader;
+import java.io.PipedInputStream;
+import java.io.PipedOutputStream;
 import java.io.UncheckedIOException;
 import java.net.InetAddress;
 import java.net.InetSocketAddress;
@@ -40,10 +45,14 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
+import java.util.HashMap;
 import java.util.Iterator;
 import java.util.List;
+import java.util.Locale;
+import java.util.Map;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.LongSupplier;
 import java.util.stream.IntStream;
@@ -57,6 +66,7 @@ import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
+import org.junit.jupiter.params.provider.EnumSource;
 
 /** Runs the gateway and {@code pbft call} in this JVM, against one cluster. */
 @Tag("slow")
@@ -221,18 +231,99 @@ class GatewayTest {
         assertThat(answers.lines().filter("HTTP/1.1 200 OK"::equals)).hasSize(1_001);
     }
 
-    @ParameterizedTest
-    @CsvSource({
-        "413, echo/operations, Content-Length: 300000",
-        "404, echo/absent, Content-Length: 1",
-        "415, echo/operations, Content-Length: 1|Content-Encoding: gzip"
-    })
-    void refusalReplacesTheContinueAndEndsTheConnection(int status, String route, String headers) throws IOException {
+    @Test
+    void refusalFollowsTheContinueAndDiscardsTheBody() throws IOException {
         start(PATIENT);
-        try (Socket socket = send(rawPost(route, headers.replace("|", "\r\n") + "\r\nExpect: 100-continue", ""))) {
-            assertThat(status(socket)).isEqualTo(Integer.toString(status));
-            assertThat(socket.getInputStream().readAllBytes()).asString().contains("Connection: close");
+        String hidden = rawPost("count/operations", "Content-Length: 6", "hidden");
+        try (Socket socket =
+                send(rawPost("echo/absent", "Expect: 100-continue\r\nContent-Length: " + hidden.length(), ""))) {
+            assertThat(status(socket)).isEqualTo("100");
+            socket.getOutputStream().write((hidden + hidden).getBytes(StandardCharsets.US_ASCII));
+            socket.shutdownOutput();
+            assertThat(socket.getInputStream().readAllBytes())
+                    .asString()
+                    .containsSubsequence("HTTP/1.1 404", "HTTP/1.1 200", "\"result\":1,")
+                    .containsOnlyOnce("executed");
         }
+    }
+
+    @ParameterizedTest
+    @EnumSource
+    void clientThatAwaitsTheContinueReceivesEveryRefusal(ContinueClient client) throws IOException {
+        assumeInstalled(client);
+        start(cluster.client().withDeadline(PATIENT), PATIENT, Optional.of(Digest.of(Bytes.utf8("secret"))));
+        String post = "POST echo/operations";
+        String large = "1".repeat(2_000_000);
+        List<String> failures = new ArrayList<>();
+        for (List<String> call : List.of(
+                List.of("200", post, "1", KEY, "used"),
+                List.of("400", post + "?reciept=true", "1"),
+                List.of("400", post, "1", KEY, "k".repeat(256)),
+                List.of("400", post, "1", "Accept", "x".repeat(40_000)),
+                List.of("400", post + "?" + "x".repeat(40_000), "1"),
+                List.of("400", post, "{"),
+                List.of("401", post, "1", "Authorization", "Bearer wrong"),
+                List.of("401", post, large, "Authorization", "Bearer wrong"),
+                List.of("403", post, "1", "Origin", "http://localhost"),
+                List.of("404", "POST echo/absent", "1"),
+                List.of("404", "GET ehco/events", "1"),
+                List.of("405", "POST echo/events", "1"),
+                List.of("409", post, "2", KEY, "used"),
+                List.of("413", post, large),
+                List.of("415", post, "1", "Content-Type", "text/plain"),
+                List.of("415", post, "1", "Content-Encoding", "gzip"),
+                List.of("422", post, "false"),
+                List.of("503", "POST echo/queries?receipt=true", "{\"type\":\"Suspended\"}"))) {
+            for (boolean chunked : List.of(false, true)) {
+                byte[] body = call.get(2).getBytes(StandardCharsets.US_ASCII);
+                List<String> headers = new ArrayList<>(call.subList(3, call.size()));
+                if (!chunked) {
+                    headers.addAll(List.of(ContinueClient.LENGTH, Integer.toString(body.length)));
+                }
+                String answer = sendAfterContinue(client, call.get(1), headers, new ByteArrayInputStream(body))
+                        .exceptionally(Throwable::toString)
+                        .join();
+                if (!answer.matches("\\{\"outcome\":.*\n" + call.get(0))) {
+                    failures.add(String.format(Locale.ROOT, "%.60s, chunked %s: %s", call, chunked, answer));
+                }
+            }
+        }
+        assertThat(failures).isEmpty();
+    }
+
+    @ParameterizedTest
+    @EnumSource
+    void clientThatAwaitsTheContinueLearnsThatItsUploadWasDisplaced(ContinueClient client) throws IOException {
+        assumeInstalled(client);
+        buffers = new BufferLimit(400_000);
+        start(PATIENT);
+        CompletableFuture<String> answer;
+        try (PipedOutputStream upload = new PipedOutputStream()) {
+            PipedInputStream body = new PipedInputStream(upload, 200_000);
+            upload.write(new byte[200_000]);
+            answer = sendAfterContinue(client, "POST echo/operations", List.of(), body);
+            awaitBuffered(200_000, 400_000);
+            assertThat(post("echo/queries", "1".repeat(250_000))).startsWith("200 ");
+        }
+        assertThat(answer.join()).contains("no memory").endsWith("\n429");
+    }
+
+    private static void assumeInstalled(ContinueClient client) {
+        assumeThat(client != ContinueClient.CURL || Files.isExecutable(Path.of("/usr/bin/curl")))
+                .isTrue();
+    }
+
+    /** Sends a request such as "POST echo/queries". The headers are names and values in turn, and override valid ones. */
+    private CompletableFuture<String> sendAfterContinue(
+            ContinueClient client, String request, List<String> headers, InputStream body) {
+        Map<String, String> all =
+                new HashMap<>(Map.of("Content-Type", "application/json", "Authorization", "Bearer secret"));
+        for (int i = 0; i < headers.size(); i += 2) {
+            all.put(headers.get(i), headers.get(i + 1));
+        }
+        String[] words = request.split(" ", 2);
+        return client.send(words[0], "http://127.0.0.1:" + gateway.port() + "/v1/services/" + words[1], all, body)
+                .orTimeout(PATIENT.toMillis(), TimeUnit.MILLISECONDS);
     }
 
     @Test

@@ -18,6 +18,7 @@ import io.netty.handler.codec.http.HttpResponseStatus;
 import io.netty.handler.codec.http.HttpUtil;
 import io.netty.handler.codec.http.HttpVersion;
 import io.netty.handler.codec.http.LastHttpContent;
+import io.netty.handler.codec.http.TooLongHttpLineException;
 import io.pbft.crypto.Bytes;
 import io.pbft.protocol.Place;
 import io.pbft.transport.BufferLimit;
@@ -65,10 +66,6 @@ final class Exchange {
     private @Nullable Place resumedAfter;
     private boolean keepAlive;
     private boolean malformed;
-
-    /** Whether the caller may be withholding its body, because it has received no "100 Continue". */
-    private boolean awaitsContinue;
-
     private boolean received;
     private boolean stream;
     private boolean ended;
@@ -86,7 +83,6 @@ final class Exchange {
         this.request = request;
         this.onProgress = onProgress;
         this.keepAlive = HttpUtil.isKeepAlive(request);
-        this.awaitsContinue = HttpUtil.is100ContinueExpected(request);
         responseHeaders()
                 .set("Cache-Control", "no-store")
                 .set("X-Content-Type-Options", "nosniff")
@@ -124,6 +120,11 @@ final class Exchange {
 
     /** @throws RequestException if the head of the request is invalid, or leaves the end of its body unclear */
     void start() {
+        // Java 17's HttpClient hangs if a refusal replaces the 100. An oversized request line hides the Expect header.
+        if (HttpUtil.is100ContinueExpected(request)
+                || request.decoderResult().cause() instanceof TooLongHttpLineException) {
+            channel.writeAndFlush(new DefaultFullHttpResponse(HttpVersion.HTTP_1_1, HttpResponseStatus.CONTINUE));
+        }
         if (request.decoderResult().isFailure()
                 || !request.headers().getAll("Transfer-Encoding").stream().allMatch("chunked"::equalsIgnoreCase)) {
             throw malformed();
@@ -152,10 +153,6 @@ final class Exchange {
                     "the gateway cannot decode this Content-Encoding. Send the body uncompressed, without that header");
         }
         upload = new Upload(Unpooled.buffer(0, bytesMax), receiver);
-        if (awaitsContinue) {
-            awaitsContinue = false;
-            channel.writeAndFlush(new DefaultFullHttpResponse(HttpVersion.HTTP_1_1, HttpResponseStatus.CONTINUE));
-        }
     }
 
     private RequestException tooLarge(int bytesMax) {
@@ -288,8 +285,6 @@ final class Exchange {
     }
 
     private void writeHead(int code, String type) {
-        // The next bytes could be either the withheld body or a new request.
-        keepAlive &= received || !awaitsContinue;
         responseHeaders()
                 .set("Content-Type", type)
                 .set("Date", Date.from(Instant.now()))
@@ -314,7 +309,7 @@ final class Exchange {
             if (!result.isSuccess()) {
                 channel.close();
             } else if (part instanceof LastHttpContent) {
-                if (malformed || (awaitsContinue && !received)) {
+                if (malformed) {
                     // The request has no recognizable end, so the caller must close the connection.
                     channel.shutdownOutput();
                 }
