@@ -102,6 +102,15 @@ public final class ClusterEtcd implements Etcd, AutoCloseable {
         return driver.crashCause();
     }
 
+    /**
+     * Applies backpressure to a server, which calls this method before it forwards a request of this size. If too many
+     * requests are queued, the calling thread processes some of them, so it may complete futures and call listeners.
+     * Callbacks and listeners must not call this method.
+     */
+    public void admit(int requestBytes) {
+        driver.admit(requestBytes);
+    }
+
     @Override
     public CompletableFuture<RangeResponse> range(RangeRequest request) {
         return driver.call((core, callback) -> core.range(request, callback));

@@ -37,6 +37,9 @@ import java.util.concurrent.ScheduledExecutorService;
 import java.util.concurrent.ScheduledFuture;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.concurrent.atomic.AtomicLong;
+import java.util.concurrent.locks.Lock;
+import java.util.concurrent.locks.ReentrantLock;
 import java.util.function.BiConsumer;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
@@ -46,7 +49,7 @@ import org.slf4j.LoggerFactory;
 /**
  * Runs the front end's core on an executor, and connects it to a cluster client. Every input passes through a queue,
  * even on the executor's own thread. Callbacks therefore never re-enter the core, and the inputs that arrive together
- * form one round. Thread-safe.
+ * form one round. If the executor falls behind, the server's other threads run rounds too, one at a time. Thread-safe.
  */
 final class Driver {
     private static final Logger LOG = LoggerFactory.getLogger(ClusterEtcd.class);
@@ -60,6 +63,11 @@ final class Driver {
     /** A round ends after this many inputs, so that a steady stream of requests cannot delay their commands. */
     private static final int ROUND_INPUTS_MAX = 4_096;
 
+    /** The size of the queued requests above which {@link #admit} applies backpressure. */
+    private static final long QUEUED_BYTES_MAX = 2 << 20;
+
+    private static final int REQUEST_OVERHEAD_BYTES = 256;
+
     private static final long RESPONSE_MEMORY_BYTES = 512 << 20;
     private static final long EVENT_BUFFER_BYTES = 16 << 20;
     private static final long WATCH_WINDOW_BYTES = 1 << 20;
@@ -68,8 +76,14 @@ final class Driver {
     private final ScheduledExecutorService loop;
     private final FrontEnd core;
 
-    /** Has no capacity. The executor never waits for the cluster, and the core rejects calls once its own queues are full. */
+    /** {@link #admit} bounds the server's requests. Replies and acknowledgments follow from the core's limited output. */
     private final Queue<Runnable> inputs = new ConcurrentLinkedQueue<>();
+
+    /** The size of the requests that have been admitted since a round last emptied the queue. */
+    private final AtomicLong queuedBytes = new AtomicLong();
+
+    /** Held during a round. It is fair, so that the thread of a flooded connection cannot starve the other threads. */
+    private final Lock roundLock = new ReentrantLock(true);
 
     private final AtomicBoolean roundScheduled = new AtomicBoolean();
     private final CompletableFuture<Void> ready = new CompletableFuture<>();
@@ -140,6 +154,17 @@ final class Driver {
         return stream;
     }
 
+    /**
+     * Counts a request that is about to be queued. If the queue is full, the caller first runs a round, and reads no
+     * further requests meanwhile. Rejecting the request instead would let one client end the watches and renewals of
+     * all others. A round never waits for the cluster.
+     */
+    void admit(int requestBytes) {
+        if (queuedBytes.addAndGet((long) REQUEST_OVERHEAD_BYTES + requestBytes) > QUEUED_BYTES_MAX) {
+            runRound();
+        }
+    }
+
     private void enqueue(Runnable input) {
         inputs.add(input);
         if (stopped) {
@@ -162,17 +187,28 @@ final class Driver {
         }
     }
 
-    private void runInputs(int max) {
+    /** Returns whether it has emptied the queue. */
+    private boolean runInputs(int max) {
         for (int i = 0; i < max; i++) {
             Runnable input = inputs.poll();
             if (input == null) {
-                return;
+                return true;
             }
             input.run();
         }
+        return false;
     }
 
     private void runRound() {
+        roundLock.lock();
+        try {
+            runLockedRound();
+        } finally {
+            roundLock.unlock();
+        }
+    }
+
+    private void runLockedRound() {
         if (stopped) {
             return;
         }
@@ -180,7 +216,10 @@ final class Driver {
             roundScheduled.set(true);
             long nowMillis = TimeUnit.NANOSECONDS.toMillis(System.nanoTime());
             core.tick(nowMillis);
-            runInputs(ROUND_INPUTS_MAX);
+            long admittedBytes = queuedBytes.get();
+            if (runInputs(ROUND_INPUTS_MAX)) {
+                queuedBytes.addAndGet(-admittedBytes);
+            }
             if (!stopped) {
                 core.flush();
                 scheduleFlush(nowMillis);
@@ -313,7 +352,7 @@ final class Driver {
         leaderLostActions.add(action);
     }
 
-    /** Runs on the executor. It reports no lost leader, because clients would then close their watches for good. */
+    /** Runs within a round. It reports no lost leader, because clients would then close their watches for good. */
     private void stop() {
         stopped = true;
         hasLeader = false;

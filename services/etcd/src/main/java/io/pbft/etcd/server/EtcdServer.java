@@ -10,7 +10,6 @@ import io.netty.channel.socket.nio.NioServerSocketChannel;
 import io.netty.util.concurrent.DefaultThreadFactory;
 import io.pbft.client.ClientConfig;
 import io.pbft.etcd.ClusterEtcd;
-import io.pbft.etcd.api.Etcd;
 import io.pbft.etcd.api.EtcdError;
 import io.pbft.etcd.api.EtcdException;
 import io.pbft.etcd.rpc.Members;
@@ -79,8 +78,8 @@ public final class EtcdServer implements AutoCloseable {
         }
     }
 
-    private static InetSocketAddress bind(
-            EventLoopGroup loops, Etcd etcd, ListenOptions listen, @Nullable ServerTls tls, BufferLimit buffers)
+    static InetSocketAddress bind(
+            EventLoopGroup loops, ClusterEtcd etcd, ListenOptions listen, @Nullable ServerTls tls, BufferLimit buffers)
             throws IOException {
         ServerContext endpoint = new ServerContext(
                 etcd, new Methods(etcd, new Members(listen.members())), listen, ConcurrentHashMap.newKeySet());

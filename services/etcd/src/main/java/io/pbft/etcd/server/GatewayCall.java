@@ -61,8 +61,12 @@ final class GatewayCall extends ServerCall {
             request = Protobuf.decode(type, new byte[0], 0, 0);
         }
         hadRequest = true;
-        if (request != null && Protobuf.size(request) > MESSAGE_BYTES_MAX) {
-            throw tooLargeException(Protobuf.size(request));
+        if (request != null) {
+            int size = Protobuf.size(request);
+            if (size > MESSAGE_BYTES_MAX) {
+                throw tooLargeException(size);
+            }
+            admit(size);
         }
         return request;
     }

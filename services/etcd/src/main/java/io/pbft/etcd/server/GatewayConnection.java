@@ -8,19 +8,19 @@ import io.netty.channel.ChannelPipeline;
 import io.netty.channel.SimpleChannelInboundHandler;
 import io.netty.handler.codec.DecoderResult;
 import io.netty.handler.codec.http.DefaultFullHttpRequest;
+import io.netty.handler.codec.http.DefaultFullHttpResponse;
 import io.netty.handler.codec.http.FullHttpMessage;
 import io.netty.handler.codec.http.FullHttpRequest;
 import io.netty.handler.codec.http.FullHttpResponse;
 import io.netty.handler.codec.http.HttpContent;
 import io.netty.handler.codec.http.HttpHeaderNames;
-import io.netty.handler.codec.http.HttpHeaders;
 import io.netty.handler.codec.http.HttpMessage;
 import io.netty.handler.codec.http.HttpMethod;
 import io.netty.handler.codec.http.HttpObjectAggregator;
-import io.netty.handler.codec.http.HttpServerCodec;
+import io.netty.handler.codec.http.HttpResponseStatus;
 import io.netty.handler.codec.http.HttpServerKeepAliveHandler;
 import io.netty.handler.codec.http.HttpUtil;
-import io.netty.util.ReferenceCountUtil;
+import io.netty.handler.codec.http.HttpVersion;
 import io.pbft.etcd.rpc.GrpcStatusCode;
 import io.pbft.etcd.rpc.Method;
 import io.pbft.etcd.rpc.RpcException;
@@ -43,14 +43,20 @@ final class GatewayConnection extends SimpleChannelInboundHandler<FullHttpReques
     private static final Pattern API_PATH = Pattern.compile("/v3(?:beta)?/(?<method>.*)");
     private static final Pattern ADMIN_PATH = Pattern.compile("(auth|cluster|maintenance)/.*");
 
+    /** A complete request. It retains no header fields, because {@link HeaderMeter} no longer counts them. */
     @SuppressWarnings("ArrayRecordComponent") // Requests are never compared.
     private record Request(
             HttpMethod method,
             String path,
             String query,
-            HttpHeaders headers,
+            boolean fromWebPage,
+            boolean requiresLeader,
             byte[] body,
-            @Nullable Throwable failure) {}
+            @Nullable Throwable failure) {
+        int bytes() {
+            return method.name().length() + path.length() + query.length() + body.length;
+        }
+    }
 
     private final ServerContext endpoint;
     private final BufferLimit.Account account;
@@ -64,8 +70,10 @@ final class GatewayConnection extends SimpleChannelInboundHandler<FullHttpReques
     }
 
     static List<ChannelHandler> newHandlers(ServerContext endpoint, BufferLimit.Account account) {
+        HeaderMeter meter = new HeaderMeter(account);
         return List.of(
-                new HttpServerCodec(),
+                meter.newCodec(),
+                meter,
                 new HttpServerKeepAliveHandler(),
                 new BoundedBodyAggregator(account),
                 new GatewayConnection(endpoint, account));
@@ -77,15 +85,17 @@ final class GatewayConnection extends SimpleChannelInboundHandler<FullHttpReques
             context.close();
             return;
         }
-        account.add(request.content().readableBytes());
         String[] uri = request.uri().split("\\?", 2);
-        pipelinedRequests.add(new Request(
+        Request complete = new Request(
                 request.method(),
                 uri[0],
                 uri.length > 1 ? uri[1] : "",
-                request.headers(),
+                request.headers().contains(HttpHeaderNames.ORIGIN),
+                request.headers().contains("grpc-metadata-hasleader", "true", true),
                 ByteBufUtil.getBytes(request.content()),
-                request.decoderResult().cause()));
+                request.decoderResult().cause());
+        account.add(complete.bytes());
+        pipelinedRequests.add(complete);
         serveNext(context.channel());
     }
 
@@ -105,7 +115,7 @@ final class GatewayConnection extends SimpleChannelInboundHandler<FullHttpReques
         requestInFlight = true;
         Request request = pipelinedRequests.remove();
         Runnable done = () -> {
-            account.add(-request.body().length);
+            account.add(-request.bytes());
             requestInFlight = false;
             call = null;
             channel.eventLoop().execute(() -> serveNext(channel));
@@ -126,9 +136,13 @@ final class GatewayConnection extends SimpleChannelInboundHandler<FullHttpReques
         if (request.failure() instanceof RpcException oversized) {
             throw oversized;
         } else if (request.failure() != null) {
-            return closingErrorResponse(new RpcException(GrpcStatusCode.INVALID_ARGUMENT, "malformed HTTP request"));
+            FullHttpResponse response = GatewayCall.errorResponse(new RpcException(
+                    GrpcStatusCode.INVALID_ARGUMENT,
+                    "malformed HTTP request, or its headers exceed 8 KiB or " + HeaderMeter.FIELDS_MAX + " fields"));
+            HttpUtil.setKeepAlive(response, false);
+            return response;
         }
-        if (request.headers().contains(HttpHeaderNames.ORIGIN)) {
+        if (request.fromWebPage()) {
             // Otherwise any web page that a local browser opens could write to the loopback address.
             throw new RpcException(GrpcStatusCode.PERMISSION_DENIED, "pbft: requests from web pages are not allowed");
         }
@@ -148,17 +162,11 @@ final class GatewayConnection extends SimpleChannelInboundHandler<FullHttpReques
         }
         GatewayCall started = new GatewayCall(endpoint, account, method, request.body(), done);
         call = started;
-        if (request.headers().contains("grpc-metadata-hasleader", "true", true)) {
+        if (request.requiresLeader()) {
             started.requireLeader();
         }
         started.advance();
         return null;
-    }
-
-    private static FullHttpResponse closingErrorResponse(RpcException error) {
-        FullHttpResponse response = GatewayCall.errorResponse(error);
-        HttpUtil.setKeepAlive(response, false);
-        return response;
     }
 
     /** Collects a request's body. An oversized body is discarded, and gets the status of an oversized gRPC message. */
@@ -192,12 +200,10 @@ final class GatewayConnection extends SimpleChannelInboundHandler<FullHttpReques
 
         @Override
         protected @Nullable Object newContinueResponse(HttpMessage start, int limit, ChannelPipeline pipeline) {
-            Object response = super.newContinueResponse(start, limit, pipeline);
-            if (response != null && HttpUtil.getContentLength(start, 0L) > limit) {
-                ReferenceCountUtil.release(response);
-                return closingErrorResponse(tooLargeException(start));
-            }
-            return response;
+            // Java 17's HttpClient hangs if the refusal of an oversized body replaces the 100.
+            return HttpUtil.is100ContinueExpected(start)
+                    ? new DefaultFullHttpResponse(HttpVersion.HTTP_1_1, HttpResponseStatus.CONTINUE)
+                    : super.newContinueResponse(start, limit, pipeline);
         }
 
         @Override

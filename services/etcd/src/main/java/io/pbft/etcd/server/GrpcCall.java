@@ -124,6 +124,7 @@ final class GrpcCall extends ServerCall {
                 throw tooLargeException(length);
             }
             if (input.readableBytes() >= PREFIX_BYTES + length) {
+                admit((int) length);
                 return decode(type, (int) length);
             }
         }

@@ -66,6 +66,11 @@ abstract class ServerCall implements Call {
                 "grpc: received message larger than max (" + bytes + " vs. " + MESSAGE_BYTES_MAX + ")");
     }
 
+    /** Applies backpressure before {@link #nextRequest} returns a request of this encoded size. */
+    final void admit(int requestBytes) {
+        endpoint.etcd().admit(requestBytes);
+    }
+
     /** Fails this call whenever the cluster is unavailable, as clients request with the header {@code hasleader}. */
     final void requireLeader() {
         if (method.kind() != Method.Kind.UNARY) {

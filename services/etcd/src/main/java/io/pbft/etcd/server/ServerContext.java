@@ -1,7 +1,7 @@
 package io.pbft.etcd.server;
 
 import io.netty.channel.Channel;
-import io.pbft.etcd.api.Etcd;
+import io.pbft.etcd.ClusterEtcd;
 import io.pbft.etcd.rpc.Call;
 import io.pbft.etcd.rpc.Methods;
 import io.pbft.protocol.wire.Addresses;
@@ -13,7 +13,7 @@ import java.util.Set;
  *
  * @param streamsRequiringLeader the streams to end when the cluster becomes unavailable
  */
-record ServerContext(Etcd etcd, Methods methods, ListenOptions options, Set<Call> streamsRequiringLeader) {
+record ServerContext(ClusterEtcd etcd, Methods methods, ListenOptions options, Set<Call> streamsRequiringLeader) {
     String clientUrl(Channel channel) {
         if (options.advertisedUrl() != null) {
             return options.advertisedUrl().toString();

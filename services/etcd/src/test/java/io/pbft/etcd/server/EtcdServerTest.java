@@ -72,6 +72,7 @@ class EtcdServerTest {
     private static final String RANGE = "etcdserverpb.KV/Range";
     private static final String WATCH = "etcdserverpb.Watch/Watch";
     private static final String LOCK = "v3lockpb.Lock/Lock";
+    private static final String FIELD = "a: " + "b".repeat(60) + "\r\n";
     private static final InetSocketAddress ANY_PORT = new InetSocketAddress(InetAddress.getLoopbackAddress(), 0);
     private static final ObjectMapper JSON = new ObjectMapper();
     private static final HttpClient HTTP = HttpClient.newHttpClient();
@@ -288,7 +289,7 @@ class EtcdServerTest {
         unread.send(RangeRequest.of(Bytes.utf8("released")));
         post("kv/range", "{'key':'%s'}", base64("released"));
         unread.cancel();
-        awaitBuffered(0);
+        awaitBuffered(0, 0);
     }
 
     @ParameterizedTest
@@ -297,12 +298,60 @@ class EtcdServerTest {
         try (Socket socket = connect()) {
             String head = "POST /livez HTTP/1.1\r\nTransfer-Encoding: chunked\r\n\r\n";
             socket.getOutputStream().write((head + chunk(100_000)).getBytes(UTF_8));
-            awaitBuffered(100_000);
+            awaitBuffered(100_000, 101_000);
             // An empty chunk completes the body, and a large one makes it oversized.
             socket.getOutputStream().write(chunk(furtherBytes).getBytes(UTF_8));
             var lines = new BufferedReader(new InputStreamReader(socket.getInputStream(), UTF_8));
             assertThat(lines.readLine()).endsWith(status);
-            awaitBuffered(0);
+            // The head of a discarded body counts until that body ends.
+            awaitBuffered(0, furtherBytes == 0 ? 0 : 1_000);
+        }
+    }
+
+    @ParameterizedTest
+    @ValueSource(strings = {"head", "trailers", "discarded body"})
+    void headerFieldsCountUntilTheirRequestEnds(String incomplete) throws Exception {
+        String fields = FIELD.repeat(98);
+        String line = "POST /livez HTTP/1.1\r\n";
+        String chunked = "Transfer-Encoding: chunked\r\n\r\n";
+        String start = switch (incomplete) {
+            case "head" -> line + fields;
+            case "trailers" -> line + chunked + "0\r\n" + fields;
+            default -> line + fields + chunked + chunk(4_200_000) + "0\r\n";
+        };
+        try (Socket socket = connect()) {
+            socket.getOutputStream().write(start.getBytes(UTF_8));
+            if (incomplete.equals("discarded body")) {
+                assertThat(socket.getInputStream().readNBytes(12)).asString().endsWith("429");
+            }
+            awaitBuffered(20_000, 23_000);
+            socket.getOutputStream().write("\r\n".getBytes(UTF_8));
+            awaitBuffered(0, 0);
+        }
+    }
+
+    @Test
+    void pipelinedRequestsCountWithTheirTargetsAndKeepNoHeaders() throws Exception {
+        try (Socket socket = connect()) {
+            socket.getOutputStream().write(request("/v3/watch", "", "{}"));
+            for (int i = 0; i < 10; i++) {
+                socket.getOutputStream().write(request("/livez?" + "x".repeat(4_000), FIELD.repeat(98), ""));
+            }
+            awaitBuffered(40_000, 41_000);
+        }
+        awaitBuffered(0, 0);
+    }
+
+    @Test
+    void requestMayHaveAHundredHeaderFields() throws Exception {
+        String start = "POST /livez HTTP/1.1\r\nTransfer-Encoding: chunked\r\n";
+        String largest = start + FIELD.repeat(99) + "\r\n" + chunk(0);
+        String tooMany = start + FIELD.repeat(99) + "Connection: close\r\n\r\n" + chunk(0);
+        try (Socket socket = connect()) {
+            socket.getOutputStream().write((largest + largest + tooMany).getBytes(UTF_8));
+            var lines = new BufferedReader(new InputStreamReader(socket.getInputStream(), UTF_8));
+            assertThat(lines.lines().filter(line -> line.startsWith("HTTP/")).limit(3))
+                    .containsExactly("HTTP/1.1 200 OK", "HTTP/1.1 200 OK", "HTTP/1.1 400 Bad Request");
         }
     }
 
@@ -310,12 +359,14 @@ class EtcdServerTest {
         return Integer.toHexString(bytes) + "\r\n" + " ".repeat(bytes) + "\r\n";
     }
 
-    private static void awaitBuffered(long bytes) throws Exception {
+    private static void awaitBuffered(long least, long most) throws Exception {
         long deadline = System.nanoTime() + TimeUnit.SECONDS.toNanos(TIMEOUT_SECONDS);
+        long bytes;
         do {
             grpc.ping(1);
-        } while (BUFFERS.totalBytes() != bytes && System.nanoTime() - deadline < 0);
-        assertThat(BUFFERS.totalBytes()).isEqualTo(bytes);
+            bytes = BUFFERS.totalBytes();
+        } while ((bytes < least || bytes > most) && System.nanoTime() - deadline < 0);
+        assertThat(bytes).isBetween(least, most);
     }
 
     @Test
@@ -429,10 +480,16 @@ class EtcdServerTest {
         assertThat(response.statusCode()).isEqualTo(status);
     }
 
-    @Test
-    void gatewayRejectsOversizedBodies() throws Exception {
+    @ParameterizedTest
+    @ValueSource(booleans = {false, true})
+    void gatewayRejectsOversizedBodies(boolean expectContinue) throws Exception {
         for (int size : new int[] {3_000_000, 5_000_000}) {
-            HttpResponse<String> response = send("/v3/kv/put", "{\"value\":\"" + "A".repeat(size) + "\"}");
+            HttpRequest put = http(url("/v3/kv/put"), "{\"value\":\"" + "A".repeat(size) + "\"}");
+            HttpRequest request = HttpRequest.newBuilder(put, (name, value) -> true)
+                    .expectContinue(expectContinue)
+                    .build();
+            HttpResponse<String> response = HTTP.sendAsync(request, HttpResponse.BodyHandlers.ofString())
+                    .get(TIMEOUT_SECONDS, TimeUnit.SECONDS);
             assertThat(response.statusCode()).isEqualTo(429);
             assertThat(response.body()).contains("grpc: received message larger than max");
         }

@@ -3,6 +3,7 @@ package io.pbft.etcd.server;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static java.util.concurrent.CompletableFuture.completedFuture;
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.mockito.Mockito.mock;
 
 import io.netty.channel.ChannelHandlerContext;
 import io.netty.channel.ChannelOutboundHandlerAdapter;
@@ -10,6 +11,7 @@ import io.netty.channel.ChannelPromise;
 import io.netty.channel.embedded.EmbeddedChannel;
 import io.netty.handler.codec.http.FullHttpResponse;
 import io.netty.util.ReferenceCountUtil;
+import io.pbft.etcd.ClusterEtcd;
 import io.pbft.etcd.api.ResponseHeader;
 import io.pbft.etcd.rpc.Method;
 import io.pbft.transport.BufferLimit;
@@ -41,8 +43,9 @@ class ServerCallTest {
 
     private GatewayCall start(Method.Kind kind, Method.Handler handler) {
         Method method = new Method(kind, Request.class, call -> handler);
+        ServerContext endpoint = new ServerContext(mock(ClusterEtcd.class), null, null, null);
         GatewayCall call =
-                new GatewayCall(null, new BufferLimit(1 << 20).openAccount(channel), method, new byte[0], () -> {});
+                new GatewayCall(endpoint, new BufferLimit(1 << 20).openAccount(channel), method, new byte[0], () -> {});
         channel.eventLoop().execute(call::advance);
         channel.runPendingTasks();
         return call;
