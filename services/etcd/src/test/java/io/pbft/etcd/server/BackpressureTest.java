@@ -168,7 +168,7 @@ class BackpressureTest {
         return new Create(WatchCreateRequest.of(key, Bytes.EMPTY, 0));
     }
 
-    /** Returns when the server has accepted all requests, because it has rejected the truncated one that follows them. */
+    /** Returns when the server has accepted all requests, because it has rejected a truncated last request. */
     private static void flood(GrpcTestClient client, Object request, int count) throws Exception {
         byte[] frame = GrpcTestClient.frame(request);
         ByteArrayOutputStream frames = new ByteArrayOutputStream();
