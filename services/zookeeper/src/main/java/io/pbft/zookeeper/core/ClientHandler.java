@@ -267,8 +267,12 @@ final class ClientHandler {
     }
 
     private ByteBuffer read(Connection connection, Request request) {
-        JuteWriter out = Replies.begin(request.xid, zxid, Errors.OK);
         try {
+            // A client restores its watches in several requests, and may be disconnected between them. Its zxid must
+            // not advance yet, or its next attempt would skip the changes to the remaining watches.
+            boolean restoresWatches = request.opcode == Opcodes.SET_WATCHES || request.opcode == Opcodes.SET_WATCHES_2;
+            long replyZxid = restoresWatches ? request.bodyReader().i64() : zxid;
+            JuteWriter out = Replies.begin(request.xid, replyZxid, Errors.OK);
             reads.respond(connection, request.opcode, request.bodyReader(), out);
             return out.frame();
         } catch (TreeError e) {

@@ -84,6 +84,30 @@ class WatchLimitTest {
         assertWatchCount(1_000);
     }
 
+    /** Clients split their watches over several requests, and send the zxid of their last reply in each. */
+    @ParameterizedTest
+    @ValueSource(ints = {Opcodes.SET_WATCHES, Opcodes.SET_WATCHES_2})
+    void clientThatIsDisconnectedWhileRestoringWatchesMissesNoChange(int opcode) {
+        long lastZxid = driver.frontEnd.appliedZxid();
+        create(driver.openSession(), "/changed");
+        driver.settle();
+
+        for (int count : List.of(MANY, 2 * MANY)) {
+            JuteWriter out = driver.request(opcode).i64(lastZxid).strings(List.of());
+            out.strings(paths(count)).strings(List.of());
+            driver.deliver(
+                    client, opcode == Opcodes.SET_WATCHES ? out : out.i32(0).i32(0));
+        }
+        lastZxid = driver.nextReply(client).zxid();
+        assertThat(driver.closed).containsExactly(client);
+
+        JuteWriter rest = driver.request(Opcodes.SET_WATCHES).i64(lastZxid).strings(List.of());
+        FrontEndDriver.Reply event =
+                driver.call(driver.openSession(), rest.strings(List.of()).strings(List.of("/")));
+        assertThat(event.xid()).as("the xid of a watch event").isEqualTo(-1);
+        assertThat(event.body().i32()).isEqualTo(WatchNotifier.CHILDREN_CHANGED);
+    }
+
     @Test
     void hoarderGainsNothingFromManyConnections() {
         watch(client, Opcodes.EXISTS, paths(1_000));
