@@ -49,6 +49,9 @@ public final class EraHandoff implements FrameHandler {
     @GuardedBy("this")
     private @Nullable SharedStorage sharedStorage;
 
+    @GuardedBy("this")
+    private @Nullable OutOfMemoryError dialerFailure;
+
     /**
      * Creates a handoff, which buffers frames once {@link #startBuffering} is called.
      *
@@ -116,6 +119,14 @@ public final class EraHandoff implements FrameHandler {
         // The next handler is notified of the connected peers when it takes over.
     }
 
+    @Override
+    public synchronized void onDialerFailed(OutOfMemoryError cause) {
+        dialerFailure = cause;
+        if (nextHandler != null) {
+            nextHandler.onDialerFailed(cause);
+        }
+    }
+
     /** Releases the resources if the next era cannot start. */
     public void close() {
         transport.close();
@@ -134,6 +145,9 @@ public final class EraHandoff implements FrameHandler {
             unprocessedFrames.forEach(each -> before.accept(each.from(), each.frame()));
             unprocessedFrames.clear();
             nextHandler = handler;
+            if (dialerFailure != null) {
+                handler.onDialerFailed(dialerFailure);
+            }
             for (PausedFrame each : pausedFrames) {
                 // Resume first, because the handler may pause again. Frames read in the meantime wait for the lock.
                 each.from().resumeReading();

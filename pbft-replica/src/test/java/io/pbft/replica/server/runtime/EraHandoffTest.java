@@ -50,16 +50,33 @@ class EraHandoffTest {
 
         @Override
         public void onPeerConnection(NodeId peer, boolean up) {}
+
+        @Override
+        public void onDialerFailed(OutOfMemoryError cause) {
+            seen.add(cause.getMessage());
+        }
     };
+
+    private final TransportConfig config = TransportConfig.replica(
+            SELF,
+            Bytes.wrap(new byte[32]),
+            new InetSocketAddress(InetAddress.getLoopbackAddress(), 0),
+            Map.of(),
+            Map.of(SELF, DriverFixture.key(SELF)));
+
+    @Test
+    void nextEraIsNotifiedOfADialerThatFailedDuringTheSwitch() {
+        try (Transport transport = new Transport(config, busy)) {
+            EraHandoff handoff = new EraHandoff(transport, Map.of(), Map.of()).startBuffering();
+            handoff.onDialerFailed(new OutOfMemoryError("early"));
+            handoff.complete(busy, (from, frame) -> {});
+            handoff.onDialerFailed(new OutOfMemoryError("late"));
+            assertThat(seen).containsExactly("early", "late");
+        }
+    }
 
     @Test
     void carriedFramesComeFirstAndNewPausesPersist() {
-        TransportConfig config = TransportConfig.replica(
-                SELF,
-                Bytes.wrap(new byte[32]),
-                new InetSocketAddress(InetAddress.getLoopbackAddress(), 0),
-                Map.of(),
-                Map.of(SELF, DriverFixture.key(SELF)));
         try (Transport transport = new Transport(config, busy)) {
             EraHandoff crossing = new EraHandoff(transport, Map.of(), Map.of()).startBuffering();
             crossing.addUnprocessedFrame(PEER, Bytes.utf8("waited"));
