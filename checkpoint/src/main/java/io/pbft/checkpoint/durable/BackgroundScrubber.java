@@ -37,14 +37,14 @@ public final class BackgroundScrubber implements AutoCloseable {
     private final SegmentJournal journal;
     private final LmdbStateStore state;
     private final Duration passDuration;
-    private final Consumer<StorageFailure> onFailure;
+    private final Consumer<Throwable> onFailure;
     private final CountDownLatch closeSignal = new CountDownLatch(1);
     private final Thread thread;
     private final Set<String> loggedProblems = new TreeSet<>();
     private volatile Report latestReport = new Report(0, List.of());
 
     private BackgroundScrubber(
-            SegmentJournal journal, LmdbStateStore state, Duration passDuration, Consumer<StorageFailure> onFailure) {
+            SegmentJournal journal, LmdbStateStore state, Duration passDuration, Consumer<Throwable> onFailure) {
         this.journal = journal;
         this.state = state;
         this.passDuration = passDuration;
@@ -61,7 +61,7 @@ public final class BackgroundScrubber implements AutoCloseable {
      *     scrub then stops
      */
     public static BackgroundScrubber start(
-            SegmentJournal journal, LmdbStateStore state, Duration pass, Consumer<StorageFailure> onFailure) {
+            SegmentJournal journal, LmdbStateStore state, Duration pass, Consumer<Throwable> onFailure) {
         BackgroundScrubber scrub = new BackgroundScrubber(journal, state, pass, onFailure);
         scrub.thread.start();
         return scrub;
@@ -72,18 +72,14 @@ public final class BackgroundScrubber implements AutoCloseable {
     }
 
     private void run() {
-        Consumer<Throwable> reporter =
-                cause -> onFailure.accept(StorageFailure.internal("the scrub failed: " + cause, cause));
         try {
             while (closeSignal.getCount() > 0) {
                 runPass();
             }
-        } catch (StorageFailure failure) {
+        } catch (StorageFailure | OutOfMemoryError failure) {
             onFailure.accept(failure);
         } catch (IOException e) {
             onFailure.accept(new StorageFailure("cannot scrub a file (" + IoErrors.reason(e) + ")", e));
-        } catch (OutOfMemoryError e) {
-            Threads.reportFailure(e, reporter);
         } catch (InterruptedException e) {
             LOG.debug("interrupted", e);
         }

@@ -63,7 +63,7 @@ class BackgroundScrubberTest {
     private Path folder;
 
     private final LinkedBlockingQueue<Runnable> callbacks = new LinkedBlockingQueue<>();
-    private final LinkedBlockingQueue<StorageFailure> failures = new LinkedBlockingQueue<>();
+    private final LinkedBlockingQueue<Throwable> failures = new LinkedBlockingQueue<>();
     private long seq;
 
     private LmdbStateStore open(String name) {
@@ -552,7 +552,7 @@ class BackgroundScrubberTest {
             flip(17);
             long passes = scrub.report().passes();
             while (store.lostNodes().nodes().isEmpty() || scrub.report().passes() < passes + 2) {
-                StorageFailure failure = failures.poll(10, TimeUnit.MILLISECONDS);
+                Throwable failure = failures.poll(10, TimeUnit.MILLISECONDS);
                 assertThat(failure).isNull();
             }
             assertThat(scrub.report().journalProblems()).isEmpty();
@@ -572,8 +572,6 @@ class BackgroundScrubberTest {
                 BackgroundScrubber.start(mock(SegmentJournal.class), store, Duration.ZERO, failures::add);
         verify(store, timeout(30_000)).fileBytes();
         scrub.close();
-        assertThat(failures)
-                .singleElement()
-                .matches(failure -> failure.isInternal() && error.equals(failure.getCause()));
+        assertThat(failures).containsExactly(error);
     }
 }

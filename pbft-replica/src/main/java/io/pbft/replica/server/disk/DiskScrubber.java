@@ -23,7 +23,7 @@ public final class DiskScrubber implements AutoCloseable {
     }
 
     static DiskScrubber start(SegmentJournal journal, LmdbStateStore store, Duration pass, Consumer<Throwable> failed) {
-        BackgroundScrubber scrub = BackgroundScrubber.start(journal, store, pass, failed::accept);
+        BackgroundScrubber scrub = BackgroundScrubber.start(journal, store, pass, failed);
         return new DiskScrubber(
                 () -> new DiskStatus(
                         scrub.report().passes(),
