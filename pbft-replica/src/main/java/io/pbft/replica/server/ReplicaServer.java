@@ -268,7 +268,11 @@ public final class ReplicaServer implements AutoCloseable {
 
     /** Returns the address to bind if {@code next} moves this replica and the options name no address. */
     private Optional<InetSocketAddress> resolveNewAddress(ClusterConfig next) {
-        Optional<String> present = cluster().replica(id).map(ClusterConfig.ReplicaInfo::address);
+        Optional<String> present;
+        // An era can end while its server is still starting, and then only the lock's holder knows that server.
+        synchronized (lifecycleLock) {
+            present = cluster().replica(id).map(ClusterConfig.ReplicaInfo::address);
+        }
         return next.replica(id)
                 .filter(own -> present.isPresent() && !present.get().equals(own.address()))
                 .filter(own -> currentOptions().listen().isEmpty())
