@@ -76,8 +76,22 @@ public final class ChaosCommand implements Callable<Integer> {
             paramLabel = "BUG",
             description =
                     "Run the buggy service, and repair these bugs: set_order, stuck_timer, stuck_command (default:"
-                            + " two that the seed selects, but none with --faults or --plant).")
+                            + " two that the seed selects, one for the power cut 'repair', and none with other power"
+                            + " cuts, --faults or --plant).")
     private @Nullable Set<BuggyService.Bug> repairs;
+
+    @Option(
+            names = "--power-cuts",
+            split = ",",
+            paramLabel = "CUT",
+            description = "Also run a gateway and an observer, and cut the power before the episodes:"
+                    + " ${COMPLETION-CANDIDATES}.")
+    private List<PowerCuts.Cut> powerCuts = new ArrayList<>();
+
+    @Option(
+            names = "--raise-level",
+            description = "With --power-cuts, start at the previous feature level, and raise it between two cuts.")
+    private boolean raiseLevel;
 
     @Option(
             names = "--plant",
@@ -101,6 +115,9 @@ public final class ChaosCommand implements Callable<Integer> {
         if (repairs != null && !ClusterRepair.STOPPING.containsAll(repairs)) {
             throw new ParameterException(
                     spec.commandLine(), "--repairs accepts only set_order, stuck_timer and stuck_command");
+        }
+        if (raiseLevel && powerCuts.isEmpty()) {
+            throw new ParameterException(spec.commandLine(), "--raise-level needs --power-cuts");
         }
         String out = System.getProperty(OUT_PROPERTY);
         try {
@@ -164,12 +181,14 @@ public final class ChaosCommand implements Callable<Integer> {
                 launcher,
                 Optional.ofNullable(bug),
                 jarUpgrade,
-                selectRepairs());
+                selectRepairs(),
+                powerCuts,
+                raiseLevel);
         System.out.println("Seed " + seed + ": " + schedule.describe() + (bug == null ? "" : ", planted " + bug));
         // The links get their delay after the preload, which it would only prolong.
         try (Sites sites = new Sites(Cluster.CLIENT_SITE + 1, new Link(0, 0, 0))) {
             ChaosTrial trial = new ChaosTrial(settings, sites);
-            return report(trial.run(), trial.judgedGrowth(), out);
+            return report(trial.run(), settings.hasOnlyPowerCuts() || trial.judgedGrowth(), out);
         }
     }
 
@@ -179,6 +198,9 @@ public final class ChaosCommand implements Callable<Integer> {
         }
         List<BuggyService.Bug> bugs = new ArrayList<>(ClusterRepair.STOPPING);
         Collections.rotate(bugs, -Math.floorMod(seed, bugs.size()));
+        if (!powerCuts.isEmpty()) {
+            return bugs.subList(0, powerCuts.contains(PowerCuts.Cut.REPAIR) ? 1 : 0);
+        }
         return bugs.subList(0, faults == null && bug == null ? 2 : 0);
     }
 

@@ -12,7 +12,7 @@ import java.time.Instant;
 import java.util.List;
 import java.util.Locale;
 import java.util.Objects;
-import java.util.stream.Stream;
+import java.util.Optional;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -35,6 +35,7 @@ final class ChaosTrial {
 
     private final Problems problems = new Problems(this::printProblem);
     private volatile @Nullable GrowthCheck growth;
+    private volatile Optional<PowerCuts> powerCuts = Optional.empty();
     private volatile boolean measuringGrowth;
     private volatile String ledgerSummary = "not audited";
 
@@ -46,9 +47,7 @@ final class ChaosTrial {
         this.injector = new FaultInjector(settings, cluster, pauses);
         this.upgrade = new JarUpgrade(settings, cluster);
         this.repair = new ClusterRepair(settings, cluster, pauses, workload, buggyLoad);
-        List<String> launcher = Stream.concat(Stream.of("env"), settings.launcherCommand().stream())
-                .toList();
-        this.frontEnd = new Server("etcd", sites, Cluster.CLIENT_SITE, launcher, settings.out());
+        this.frontEnd = cluster.addClientServer("etcd");
     }
 
     /** Runs the trial, prints its summary, and returns its problems. Threads remain, so the JVM must exit next. */
@@ -72,7 +71,7 @@ final class ChaosTrial {
         if (!found.isEmpty()) {
             saveEvidence();
         }
-        frontEnd.kill();
+        cluster.clientServers.forEach(Server::kill);
         cluster.machines.forEach(machine -> machine.server.kill());
         printSummary();
         return found;
@@ -87,7 +86,9 @@ final class ChaosTrial {
     }
 
     private void watch() throws InterruptedException {
-        problems.attempt(frontEnd::checkRunning);
+        for (Server server : cluster.clientServers) {
+            problems.attempt(server::checkRunning);
+        }
         for (Machine machine : cluster.machines) {
             problems.attempt(machine.server::checkRunning);
         }
@@ -119,6 +120,9 @@ final class ChaosTrial {
             upgrade.buildJars();
         }
         cluster.found();
+        if (!settings.powerCuts().isEmpty()) {
+            powerCuts = Optional.of(new PowerCuts(settings, cluster, pauses, injector));
+        }
         print("preloading " + settings.keys() + " keys");
         try (PbftClient client = cluster.operators.connect(0, settings.catchUpLimit())) {
             workload.preload(new KvClient(client));
@@ -140,11 +144,19 @@ final class ChaosTrial {
             startLoad(first, second);
             pauses.resume();
             cluster.awaitHealthy();
+            if (settings.raiseLevel()) {
+                print("raising the feature level between power cuts");
+                cluster.awaitProgress(pauses);
+                powerCuts.orElseThrow().raiseLevel();
+            }
             // A repair restarts every replica, so none can lie within the period whose growth is measured.
             List<BuggyService.Bug> bugs = settings.repairs();
             int early = Math.min(1, bugs.size());
             playRepairs(bugs.subList(0, early));
-            playEpisodes();
+            playPowerCuts();
+            if (!settings.hasOnlyPowerCuts()) {
+                playEpisodes();
+            }
             playRepairs(bugs.subList(early, bugs.size()));
             print("killing all replicas");
             injector.restartAll();
@@ -160,12 +172,15 @@ final class ChaosTrial {
             workload.stop();
             problems.attempt(workload::readRemainingKeys);
         }
-        frontEnd.kill();
+        if (powerCuts.isPresent()) {
+            problems.attempt(powerCuts.get()::finish);
+        }
+        cluster.clientServers.forEach(Server::kill);
         print("auditing the ledgers");
         ledgerSummary = LedgerAudit.run(cluster, workload.kvWrites(), settings, problems);
     }
 
-    private void startLoad(PbftClient first, PbftClient second) {
+    private void startLoad(PbftClient first, PbftClient second) throws IOException, InterruptedException {
         workload.start("client 0", new KvStore(new KvClient(first)));
         workload.start("client 1", new KvStore(new KvClient(second)));
         workload.start("the etcd front end", new EtcdStore(cluster.http));
@@ -178,13 +193,26 @@ final class ChaosTrial {
             TypedClient service = new TypedClient(first, BuggyService.NAME);
             workload.startSequential("the buggy service's client", () -> buggyLoad.step(service));
         }
+        if (powerCuts.isPresent()) {
+            powerCuts.get().startClients(workload);
+        }
     }
 
     private void playRepairs(List<BuggyService.Bug> bugs) throws IOException, InterruptedException {
         for (BuggyService.Bug bug : bugs) {
             print("stopping the cluster with " + BuggyLoad.label(bug) + ", and repairing it");
-            repair.play(bug);
+            repair.play(bug, powerCuts.filter(any -> settings.powerCuts().contains(PowerCuts.Cut.REPAIR)));
             cluster.awaitProgress(pauses);
+        }
+    }
+
+    private void playPowerCuts() throws IOException, InterruptedException {
+        for (PowerCuts.Cut cut : settings.powerCuts()) {
+            if (cut != PowerCuts.Cut.REPAIR) {
+                print("cutting the power: " + cut.label());
+                cluster.awaitProgress(pauses);
+                powerCuts.orElseThrow().play(cut);
+            }
         }
     }
 
@@ -265,6 +293,7 @@ final class ChaosTrial {
 
     private void printSummary() {
         System.out.println("Faults: " + injector.counts());
+        powerCuts.ifPresent(cuts -> System.out.println("Power cuts: " + cuts.describe()));
         System.out.println("Operations: " + workload.describe());
         System.out.printf(
                 Locale.ROOT,

@@ -1,5 +1,6 @@
 package io.pbft.trials.chaos;
 
+import io.pbft.benchmarks.Programs;
 import io.pbft.benchmarks.programs.Poll;
 import io.pbft.benchmarks.sites.Sites;
 import io.pbft.protocol.membership.ServiceReport;
@@ -9,6 +10,7 @@ import io.pbft.replica.service.PinnedJar;
 import java.io.IOException;
 import java.net.http.HttpClient;
 import java.nio.file.Path;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Collections;
 import java.util.Comparator;
@@ -34,6 +36,9 @@ final class Cluster {
 
     /** All machines that exist, including a joining machine. */
     final List<Machine> machines = new CopyOnWriteArrayList<>();
+
+    /** The front ends and the observer. */
+    final List<Server> clientServers = new CopyOnWriteArrayList<>();
 
     private final Settings settings;
     private final Problems problems;
@@ -100,6 +105,13 @@ final class Cluster {
             machine.install(jar);
         }
         return machine;
+    }
+
+    Server addClientServer(String name) {
+        List<String> launcher = Programs.commandLine("env", settings.launcherCommand());
+        Server server = new Server(name, sites, CLIENT_SITE, launcher, settings.out());
+        clientServers.add(server);
+        return server;
     }
 
     void removeMachine(Machine machine) throws IOException {
@@ -173,13 +185,18 @@ final class Cluster {
     }
 
     void await(Violation.Check check, String claim, Poll.Condition condition) throws IOException, InterruptedException {
+        await(check, claim, Duration.ofMillis(250), condition);
+    }
+
+    void await(Violation.Check check, String claim, Duration interval, Poll.Condition condition)
+            throws IOException, InterruptedException {
         long deadline = System.nanoTime() + settings.catchUpLimit().toNanos();
         while (!condition.holds()) {
             if (System.nanoTime() - deadline > 0) {
                 throw new Violation(
                         check, "Timed out after " + settings.catchUpLimit().toSeconds() + " s waiting until " + claim);
             }
-            Thread.sleep(250);
+            Thread.sleep(interval.toMillis());
         }
     }
 }

@@ -20,6 +20,7 @@ import java.util.EnumSet;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Objects;
+import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.jar.JarFile;
@@ -85,8 +86,12 @@ final class ClusterRepair {
         }
     }
 
-    /** Triggers the bug under load, repairs the cluster, and activates the corrected jar. */
-    void play(Bug bug) throws IOException, InterruptedException {
+    /**
+     * Triggers the bug under load, repairs the cluster, and activates the corrected jar.
+     *
+     * @param powerCuts if present, a pending repair suffers power cuts instead of kills
+     */
+    void play(Bug bug, Optional<PowerCuts> powerCuts) throws IOException, InterruptedException {
         // For example, the replicas keep their evidence against a Byzantine replica.
         Set<String> earlierFindings = findings();
         long era = cluster.longLived().status().map(ReplicaStatus::era).orElse(-1L);
@@ -103,7 +108,7 @@ final class ClusterRepair {
             }
             needsEveryMember |= run(machine, "proposal show", repair).contains("Every replica must apply");
         }
-        apply(repair, needsEveryMember ? cluster.members : present);
+        apply(repair, needsEveryMember ? cluster.members : present, powerCuts);
         activateCorrectedJar(bug);
         Set<String> findings = new HashSet<>();
         try {
@@ -167,7 +172,8 @@ final class ClusterRepair {
         await(member.name + " starts", () -> member.status().isPresent());
     }
 
-    private void apply(Path repair, List<Machine> present) throws IOException, InterruptedException {
+    private void apply(Path repair, List<Machine> present, Optional<PowerCuts> powerCuts)
+            throws IOException, InterruptedException {
         List<String> approvals = new ArrayList<>();
         for (Machine approver : Operators.approvers(present)) {
             approvals.add(run(approver, "proposal approve", repair));
@@ -188,7 +194,11 @@ final class ClusterRepair {
                 await(
                         member.name + " accepts the repair",
                         () -> member.server.logSinceStart().contains("not voting until a quorum"));
-                killAndRestart(member);
+                if (powerCuts.isPresent()) {
+                    powerCuts.get().cutRepair(member);
+                } else {
+                    killAndRestart(member);
+                }
             }
         }
         for (Machine member : present) {

@@ -14,6 +14,7 @@ record Fault(Kind kind, int target, String argument) {
     /** The kinds of fault, including the operator's procedures. */
     enum Kind {
         KILL,
+        POWER_CUT,
         FREEZE,
         PARTITION,
         /** The replica reaches the clients, but cannot send to its peers. */
@@ -31,7 +32,7 @@ record Fault(Kind kind, int target, String argument) {
         REPLACE;
 
         /** The kinds that cannot make a replica contradict its votes, so that any number may be combined safely. */
-        static final List<Kind> OUTAGES = List.of(KILL, FREEZE, PARTITION);
+        static final List<Kind> OUTAGES = List.of(KILL, POWER_CUT, FREEZE, PARTITION);
 
         boolean endsProcess() {
             return !EnumSet.of(FREEZE, PARTITION, PARTIAL_PARTITION, CLOCK_STEP, ADMIT)

@@ -2,7 +2,6 @@ package io.pbft.trials.chaos;
 
 import io.pbft.benchmarks.Programs;
 import io.pbft.benchmarks.sites.Link;
-import io.pbft.checkpoint.io.Directories;
 import io.pbft.replica.server.ReplicaFolder;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -22,11 +21,6 @@ import java.util.stream.Stream;
 
 /** Plays the episodes of a schedule, and ends each fault as the manual advises. */
 final class FaultInjector {
-    /** Ends a fault. */
-    private interface Repair {
-        void run() throws IOException, InterruptedException;
-    }
-
     private final Settings settings;
     private final Cluster cluster;
     private final PauseCheck pauses;
@@ -53,7 +47,7 @@ final class FaultInjector {
         }
         List<Machine> succession = cluster.succession();
         List<Machine> affected = new ArrayList<>();
-        Deque<Repair> repairs = new ArrayDeque<>();
+        Deque<Problems.Step> repairs = new ArrayDeque<>();
         for (Fault fault : episode.faults()) {
             repairs.push(inject(fault, choose(fault, succession, affected)));
         }
@@ -63,7 +57,7 @@ final class FaultInjector {
         }
         TimeUnit.SECONDS.sleep(episode.seconds());
         // Only the first fault can need an operator, so the other replicas are running again by then.
-        for (Repair repair : repairs) {
+        for (Problems.Step repair : repairs) {
             repair.run();
         }
         cluster.sites.setLink(link);
@@ -75,12 +69,12 @@ final class FaultInjector {
         count("outage");
         pauses.suspend();
         int before = affected.size();
-        List<Repair> repairs = new ArrayList<>();
+        List<Problems.Step> repairs = new ArrayList<>();
         for (Fault fault : episode.outage()) {
             repairs.add(inject(fault, choose(fault, succession, affected)));
         }
         TimeUnit.SECONDS.sleep(episode.seconds());
-        for (Repair repair : repairs) {
+        for (Problems.Step repair : repairs) {
             repair.run();
         }
         for (Machine machine : affected.subList(before, affected.size())) {
@@ -96,7 +90,7 @@ final class FaultInjector {
         List<Machine> affected = new ArrayList<>();
         Fault kill = new Fault(Fault.Kind.KILL, 0, "");
         Machine late = choose(kill, succession, affected);
-        Repair restart = inject(kill, late);
+        Problems.Step restart = inject(kill, late);
         upgrade.activateWithout(late);
         playOutage(new Schedule.Episode(List.of(kill), List.of(kill), 0, 0), succession, affected);
         restart.run();
@@ -132,11 +126,16 @@ final class FaultInjector {
         return chosen;
     }
 
-    private Repair inject(Fault fault, Machine machine) throws IOException, InterruptedException {
+    /** Returns the step that ends the fault. */
+    private Problems.Step inject(Fault fault, Machine machine) throws IOException, InterruptedException {
         System.err.println(Instant.now() + " " + fault.describe() + ": " + machine.name + ", replica " + machine.id());
-        Repair repair = switch (fault.kind()) {
+        Problems.Step repair = switch (fault.kind()) {
             case KILL -> {
                 machine.server.kill();
+                yield machine::start;
+            }
+            case POWER_CUT -> {
+                machine.host().cutPower();
                 yield machine::start;
             }
             case FREEZE -> {
@@ -192,7 +191,7 @@ final class FaultInjector {
                 () -> machine.showsClockOffset(Long.parseLong(seconds)));
     }
 
-    private Repair fillDisk(Machine machine) throws IOException {
+    private Problems.Step fillDisk(Machine machine) throws IOException {
         machine.server.allowExit();
         machine.disk.fill();
         return () -> {
@@ -213,7 +212,7 @@ final class FaultInjector {
         return log.lines().anyMatch(line -> line.contains("its disk failed") && line.contains("No space left"));
     }
 
-    private Repair corrupt(Fault.Kind kind, Machine machine) throws IOException, InterruptedException {
+    private Problems.Step corrupt(Fault.Kind kind, Machine machine) throws IOException, InterruptedException {
         machine.server.kill();
         machine.markCorrupted();
         ReplicaFolder folder = machine.folder();
@@ -233,11 +232,7 @@ final class FaultInjector {
                     }
                 }
             }
-            default -> {
-                for (Path lost : List.of(folder.journal(), folder.state(), folder.ledger())) {
-                    Directories.delete(lost);
-                }
-            }
+            default -> machine.eraseData();
         }
         if (kind == Fault.Kind.LOST_DISK || (kind == Fault.Kind.CORRUPT_JOURNAL && Operators.mustRejoin(machine))) {
             count("rejoin");
@@ -249,7 +244,7 @@ final class FaultInjector {
     }
 
     /** A Byzantine replica signs votes that its journal lacks, so only a new key makes it correct again. */
-    private Repair compromise(Machine machine, String behavior) throws IOException, InterruptedException {
+    private Problems.Step compromise(Machine machine, String behavior) throws IOException, InterruptedException {
         machine.server.kill();
         machine.start(
                 "--byzantine=" + behavior, "--byzantine-seed=" + random.nextInt(1_000), "--i-know-this-is-a-test");
@@ -269,7 +264,8 @@ final class FaultInjector {
         machine.start();
     }
 
-    private Repair admit(Optional<Machine> leaving) throws IOException {
+    /** Starts the replica of a new organization, and returns the step that completes its admission. */
+    Problems.Step admit(Optional<Machine> leaving) throws IOException {
         Machine newcomer = cluster.addMachine();
         leaving.ifPresent(machine -> machine.server.allowExit());
         cluster.operators.admit(newcomer, leaving);

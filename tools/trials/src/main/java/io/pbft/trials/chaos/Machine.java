@@ -2,6 +2,8 @@ package io.pbft.trials.chaos;
 
 import io.pbft.benchmarks.Programs;
 import io.pbft.benchmarks.sites.Sites;
+import io.pbft.checkpoint.io.Directories;
+import io.pbft.protocol.membership.FeatureLevel;
 import io.pbft.protocol.membership.ServiceReport;
 import io.pbft.replica.server.ReplicaFolder;
 import io.pbft.replica.server.ReplicaStatus;
@@ -42,6 +44,9 @@ final class Machine {
     private final List<String> serviceOption;
     private final Path clockFile;
     private final HttpClient http;
+    private final Sites sites;
+    private final List<String> launcher;
+    private final Path commandLog;
     private int id = -1;
     private boolean corrupted;
 
@@ -49,6 +54,8 @@ final class Machine {
         this.name = name;
         this.site = site;
         this.http = http;
+        this.sites = sites;
+        this.commandLog = settings.out().resolve(name + "-commands.log");
         this.address = sites.address(site);
         this.disk = Disk.mount(settings.work().resolve("disks").resolve(name), settings.diskBytes());
         this.directory = disk.root().resolve("cluster");
@@ -57,7 +64,7 @@ final class Machine {
         this.serviceOption = settings.serviceOption(jars);
         this.clockFile = settings.work().resolve(name + ".clock");
         setClock("+0");
-        List<String> launcher = new ArrayList<>(List.of(
+        this.launcher = new ArrayList<>(List.of(
                 "env",
                 "LD_PRELOAD=" + Programs.run("faketime", "-m", "-f", "+0", "printenv", "LD_PRELOAD"),
                 "FAKETIME_TIMESTAMP_FILE=" + clockFile,
@@ -102,6 +109,22 @@ final class Machine {
         server.start(arguments);
     }
 
+    /** Starts a command on the replica's data as a process of this machine, so that a power cut can hit it. */
+    Process run(Object... arguments) throws IOException {
+        ProcessBuilder command = Programs.builder(launcher, arguments, "--dir=" + directory, "--id=" + id);
+        return sites.start(site, command.redirectOutput(ProcessBuilder.Redirect.appendTo(commandLog.toFile())));
+    }
+
+    Host host() {
+        return new Host(server, disk, this::start);
+    }
+
+    void eraseData() throws IOException {
+        for (Path lost : List.of(folder().journal(), folder().state(), folder().ledger())) {
+            Directories.delete(lost);
+        }
+    }
+
     /** @param seconds the offset from the real time, with a sign */
     void setClock(String seconds) throws IOException {
         Path next = Files.writeString(clockFile.resolveSibling(name + ".clock.new"), seconds + "\n");
@@ -125,15 +148,27 @@ final class Machine {
         return status().map(ReplicaStatus::services).orElse(ServiceReport.NONE);
     }
 
+    /** Returns 0 if the replica does not respond. */
+    int featureLevel() throws InterruptedException {
+        return services().active().stream()
+                .filter(service -> service.name().equals(FeatureLevel.SERVICE))
+                .mapToInt(ServiceReport.Entry::version)
+                .findAny()
+                .orElse(0);
+    }
+
     boolean isReady() throws InterruptedException {
         return get("/health/ready").isPresent();
     }
 
-    /** Returns empty unless the replica responds with the status 200. */
     private Optional<HttpResponse<String>> get(String path) throws InterruptedException {
-        HttpRequest request = HttpRequest.newBuilder(URI.create("http://" + address + ":" + ADMIN_PORT + path))
-                .timeout(Duration.ofSeconds(3))
-                .build();
+        return get(http, URI.create("http://" + address + ":" + ADMIN_PORT + path));
+    }
+
+    /** Returns empty unless the server responds with the status 200. */
+    static Optional<HttpResponse<String>> get(HttpClient http, URI uri) throws InterruptedException {
+        HttpRequest request =
+                HttpRequest.newBuilder(uri).timeout(Duration.ofSeconds(3)).build();
         try {
             return Optional.of(http.send(request, HttpResponse.BodyHandlers.ofString()))
                     .filter(response -> response.statusCode() == 200);

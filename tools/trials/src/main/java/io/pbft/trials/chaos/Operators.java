@@ -6,6 +6,9 @@ import io.pbft.cli.Main;
 import io.pbft.cli.cluster.ClusterDirectory;
 import io.pbft.client.ClientConfig;
 import io.pbft.client.PbftClient;
+import io.pbft.crypto.Bytes;
+import io.pbft.crypto.Digest;
+import io.pbft.protocol.membership.FeatureLevel;
 import io.pbft.protocol.membership.RecoveryPolicy;
 import java.io.IOException;
 import java.io.PrintWriter;
@@ -15,6 +18,7 @@ import java.nio.file.Path;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.ArrayList;
+import java.util.HexFormat;
 import java.util.List;
 import java.util.Optional;
 import java.util.regex.Matcher;
@@ -25,6 +29,7 @@ import java.util.stream.Stream;
 final class Operators {
     static final int CLIENTS = 3;
     private static final int THRESHOLD = 3;
+    private static final int CHECKSUM_BYTES = 4;
     private static final Pattern REPLICA_ID = Pattern.compile("--id (\\d+)");
 
     private final Settings settings;
@@ -105,19 +110,32 @@ final class Operators {
                         + " --parameter checkpointInterval=" + interval + " --parameter window=" + 4 * interval;
         List<?> jars =
                 settings.genesisJars().stream().map(settings::serviceOption).toList();
-        Files.writeString(genesis(), require(build, attempt(build, descriptors, jars)));
+        String block = require(build, attempt(build, descriptors, jars));
+        Files.writeString(genesis(), settings.raiseLevel() ? atPreviousLevel(block) : block);
         for (Machine founder : members) {
             genesisApprovals.add(mail(run(founder.directory, "genesis approve", genesis())));
         }
         members.forEach(founder -> installGenesis(founder.directory));
     }
 
+    /** Returns the genesis that an earlier release would have built. The last byte of the cluster ID is the first level. */
+    private static String atPreviousLevel(String block) throws IOException {
+        Bytes bytes = Bytes.fromHex(block.replaceAll("-----.*-----|\\s", ""));
+        String json = bytes.slice(0, bytes.size() - CHECKSUM_BYTES).toUtf8();
+        String id = new ObjectMapper().readTree(json).required("clusterId").asText();
+        String level = HexFormat.of().toHexDigits((byte) (FeatureLevel.NEWEST - 1));
+        Bytes content = Bytes.utf8(json.replace(id, id.substring(0, id.length() - level.length()) + level));
+        Bytes checksum = Digest.ofBoth(Bytes.utf8("GENESIS"), content).toBytes().slice(0, CHECKSUM_BYTES);
+        return "BEGIN PBFT GENESIS " + content.concat(checksum).toHex() + " END PBFT GENESIS";
+    }
+
     /** Registers a client that has only the genesis, so it must follow every later change by itself. */
-    void addClient(int client) throws IOException {
+    void addClient(int client, String... options) throws IOException {
         Path directory = clientDirectory(client);
         installGenesis(directory);
         // An expelled organization loses its clients, and no episode expels the oldest one.
-        pass(members, "client add --org", members.get(0).name, "--public-key", mail(run(directory, "key generate")));
+        Path key = mail(run(directory, "key generate"));
+        pass(members, "client add --org", members.get(0).name, "--public-key", key, List.of(options));
         run(directory, "key install client-" + client);
     }
 
@@ -158,6 +176,10 @@ final class Operators {
 
     void activate(Path jar, List<Machine> organizations) throws IOException {
         pass(organizations, "service activate", jar);
+    }
+
+    void raiseLevel(List<Machine> organizations) throws IOException {
+        pass(organizations, "upgrade activate --service", FeatureLevel.SERVICE + "=" + FeatureLevel.NEWEST);
     }
 
     void registerAgents(List<Machine> machines) throws IOException {

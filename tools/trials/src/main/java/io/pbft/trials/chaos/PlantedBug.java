@@ -1,5 +1,6 @@
 package io.pbft.trials.chaos;
 
+import io.pbft.benchmarks.Programs;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
 import java.io.InputStream;
@@ -9,6 +10,7 @@ import java.nio.file.FileSystems;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.StandardCopyOption;
+import java.util.List;
 import java.util.Locale;
 import java.util.Objects;
 import java.util.regex.Pattern;
@@ -18,19 +20,25 @@ import javax.tools.ToolProvider;
 
 /**
  * A source patch that one check of the trial must catch. The patches have the format of the simulator's planted bugs, with
- * one change each, whose original text must match exactly.
+ * one change per class, whose original text must match exactly.
  */
 enum PlantedBug {
-    LOST_DELETE("checkpoint", Violation.Check.LINEARIZABILITY),
-    REORDERED_OUTCOMES("pbft-replica", Violation.Check.LEDGER),
-    DESCRIPTOR_LEAK("pbft-replica", Violation.Check.GROWTH);
+    LOST_DELETE(Violation.Check.LINEARIZABILITY, "checkpoint"),
+    REORDERED_OUTCOMES(Violation.Check.LEDGER, "pbft-replica"),
+    DESCRIPTOR_LEAK(Violation.Check.GROWTH, "pbft-replica"),
+    MISSING_JOURNAL_FSYNC(Violation.Check.LINEARIZABILITY, "checkpoint"),
+    MISSING_GATEWAY_FSYNC(Violation.Check.LINEARIZABILITY, "services/gateway"),
+    MISSING_DIRECTORY_FSYNC(Violation.Check.DURABILITY, "checkpoint", "crypto");
 
-    private final String module;
     final Violation.Check caughtBy;
 
-    PlantedBug(String module, Violation.Check caughtBy) {
-        this.module = module;
+    /** The module of each change. */
+    @SuppressWarnings("ImmutableEnumChecker")
+    private final List<String> modules;
+
+    PlantedBug(Violation.Check caughtBy, String... modules) {
         this.caughtBy = caughtBy;
+        this.modules = List.of(modules);
     }
 
     /** Creates a package whose jar has the bug, and returns its launcher. */
@@ -48,33 +56,43 @@ enum PlantedBug {
         return Files.copy(checkout.resolve("pbft"), launcher, StandardCopyOption.COPY_ATTRIBUTES);
     }
 
-    /** Compiles the patched class, and returns the directory of the class files. */
+    /** Compiles the patched classes, and returns the directory of the class files. */
     Path compile(Path checkout, String classPath, Path target) throws IOException {
-        Path original = checkout.resolve(module + "/src/main/java/" + text("@ ").replace('.', '/') + ".java");
-        String[] parts = Files.readString(original).split(Pattern.quote(text("- ")), -1);
-        if (parts.length != 2) {
-            throw new IOException("Cannot plant " + this + ", because " + original + " has its text "
-                    + (parts.length - 1) + " times instead of once. Update the patch.");
-        }
-        Path source = Files.writeString(target.resolve(original.getFileName()), parts[0] + text("+ ") + parts[1]);
         Path classes = target.resolve("classes");
-        String[] arguments = {
-            "--release=17", "-proc:none", "-cp", classPath, "-d", classes.toString(), source.toString()
-        };
+        List<String> arguments = Programs.commandLine("--release=17", "-proc:none", "-cp", classPath, "-d", classes);
+        String[] changes = patch().split("\n(?=@ )", -1);
+        for (int i = 0; i < modules.size(); i++) {
+            arguments.add(apply(changes[i + 1], checkout.resolve(modules.get(i)), target)
+                    .toString());
+        }
         ByteArrayOutputStream errors = new ByteArrayOutputStream();
-        if (ToolProvider.getSystemJavaCompiler().run(null, errors, errors, arguments) != 0) {
+        if (ToolProvider.getSystemJavaCompiler().run(null, errors, errors, arguments.toArray(String[]::new)) != 0) {
             throw new IOException("Cannot compile " + this + ": " + errors.toString(StandardCharsets.UTF_8));
         }
         return classes;
     }
 
-    private String text(String prefix) throws IOException {
-        try (InputStream in = PlantedBug.class.getResourceAsStream(name().toLowerCase(Locale.ROOT) + ".txt")) {
-            return new String(Objects.requireNonNull(in).readAllBytes(), StandardCharsets.UTF_8)
-                    .lines()
-                    .filter(line -> line.startsWith(prefix))
-                    .map(line -> line.substring(prefix.length()))
-                    .collect(Collectors.joining("\n"));
+    /** Writes the changed source into the target directory, and returns that file. */
+    private Path apply(String change, Path module, Path target) throws IOException {
+        Path original = module.resolve("src/main/java/" + text(change, "@ ").replace('.', '/') + ".java");
+        String[] parts = Files.readString(original).split(Pattern.quote(text(change, "- ")), -1);
+        if (parts.length != 2) {
+            throw new IOException("Cannot plant " + this + ", because " + original + " has its text "
+                    + (parts.length - 1) + " times instead of once. Update the patch.");
         }
+        return Files.writeString(target.resolve(original.getFileName()), parts[0] + text(change, "+ ") + parts[1]);
+    }
+
+    private String patch() throws IOException {
+        try (InputStream in = PlantedBug.class.getResourceAsStream(name().toLowerCase(Locale.ROOT) + ".txt")) {
+            return new String(Objects.requireNonNull(in).readAllBytes(), StandardCharsets.UTF_8);
+        }
+    }
+
+    private static String text(String change, String prefix) {
+        return change.lines()
+                .filter(line -> line.startsWith(prefix))
+                .map(line -> line.substring(prefix.length()))
+                .collect(Collectors.joining("\n"));
     }
 }

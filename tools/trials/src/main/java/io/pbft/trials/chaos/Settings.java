@@ -13,7 +13,10 @@ import java.util.stream.Stream;
  * @param launcher the {@code pbft} script that starts the servers
  * @param bug the planted bug, whose detection ends the run
  * @param jarUpgrade whether the cluster also runs the registry example, and upgrades its jar
- * @param repairs the bugs of {@link BuggyService} that stop the cluster, in order. Without any, the cluster lacks that service
+ * @param repairs the bugs of {@link BuggyService} that stop the cluster, in order. Without any, the cluster lacks that service,
+ *     unless the run has power cuts
+ * @param powerCuts the cuts that precede the episodes, in order. With any, the run also has a gateway and an observer
+ * @param raiseLevel whether the cluster starts at the previous feature level, and activates the newest one
  */
 record Settings(
         long seed,
@@ -24,7 +27,9 @@ record Settings(
         Path launcher,
         Optional<PlantedBug> bug,
         boolean jarUpgrade,
-        List<BuggyService.Bug> repairs) {
+        List<BuggyService.Bug> repairs,
+        List<PowerCuts.Cut> powerCuts,
+        boolean raiseLevel) {
     /** From this size on, the servers need the optimizing compiler and a larger heap. */
     static final int MANY_KEYS = 500_000;
 
@@ -45,8 +50,13 @@ record Settings(
         return jars().resolve(BuggyService.NAME + "-" + version + ".jar");
     }
 
+    /** A run of nothing but power cuts has no process that lives long enough to grow. */
+    boolean hasOnlyPowerCuts() {
+        return duration.isZero() && !powerCuts.isEmpty() && !jarUpgrade;
+    }
+
     boolean hasBuggyService() {
-        return !repairs.isEmpty();
+        return !repairs.isEmpty() || !powerCuts.isEmpty();
     }
 
     List<Path> genesisJars() {

@@ -7,6 +7,7 @@ final class Violation extends RuntimeException {
     /** The checks of the trial. */
     enum Check {
         LINEARIZABILITY,
+        DURABILITY,
         HALT,
         PAUSE,
         CATCH_UP,
