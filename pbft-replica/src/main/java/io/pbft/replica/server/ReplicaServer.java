@@ -269,7 +269,7 @@ public final class ReplicaServer implements AutoCloseable {
     /** Returns the address to bind if {@code next} moves this replica and the options name no address. */
     private Optional<InetSocketAddress> resolveNewAddress(ClusterConfig next) {
         Optional<String> present;
-        // An era can end while its server is still starting, and then only the lock's holder knows that server.
+        // An era can end while its server is still starting. The lock makes this thread wait until that server is set.
         synchronized (lifecycleLock) {
             present = cluster().replica(id).map(ClusterConfig.ReplicaInfo::address);
         }
