@@ -185,9 +185,13 @@ final class RepairCluster {
                 Proxy.newProxyInstance(getClass().getClassLoader(), new Class<?>[] {RunObserver.class}, handler);
     }
 
-    /** A rejoining replica may repeat a vote that it finds in a certificate. */
+    /**
+     * Checks that a replica casts no new vote between the loss of its journal and the end of its rejoin. It may repeat
+     * a vote that it finds in a certificate. The status alone does not identify that period, because a replica also
+     * reports REJOINING during a repair, which it announces with an OUTCOME.
+     */
     private void onSentByFaulty(ReplicaNode node, Message message) {
-        if (message.type() == MessageType.OUTCOME && votesOfFaulty.add(message) && node.wasDiskLost()) {
+        if (message.type() == MessageType.OUTCOME && votesOfFaulty.add(message) && node.mustRejoin()) {
             OutcomeCheck.require(
                     node.report().orElseThrow().status() != ReplicaReport.Status.REJOINING,
                     "a replica votes for an outcome without its journal");

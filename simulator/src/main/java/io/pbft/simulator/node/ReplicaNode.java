@@ -248,10 +248,6 @@ public final class ReplicaNode implements SimNetwork.Endpoint, ProcessHost {
         return isUp() || enteringNextEra || waitingForJar;
     }
 
-    public boolean wasDiskLost() {
-        return wasDiskLost;
-    }
-
     /** Returns whether the replica has lost its journal, and has not finished a rejoin since. */
     public boolean mustRejoin() {
         return mustRejoin;
