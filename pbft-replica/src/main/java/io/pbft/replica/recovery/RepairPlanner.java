@@ -207,8 +207,9 @@ public record RepairPlanner(
         if (resume > last && firstDropped <= used + 1) {
             throw new RecoveryException("cannot prepare a repair, because it needs an unused sequence number up to "
                     + last + ". Restarts after a divergence, earlier repairs or a faulty replica have used them all."
-                    + " Keep the data directories, back up every replica with 'pbft backup', and restore the backups"
-                    + " or found a successor. See docs/how-to/back-up-and-restore.md");
+                    + " If only some replicas have accepted an earlier repair, try 'pbft repair apply' with that file"
+                    + " on the others. Otherwise keep the data directories, back up every replica with 'pbft backup',"
+                    + " and restore the backups or found a successor. See docs/how-to/back-up-and-restore.md");
         }
         return resume;
     }
