@@ -6,6 +6,8 @@ import socket
 import subprocess
 import time
 
+import pytest
+from kazoo.client import KazooClient
 from kazoo.testing import harness
 
 SECONDS = 60
@@ -60,6 +62,21 @@ class FrontEnds(list):
 
 FRONT_ENDS = FrontEnds(FrontEnd(int(port)) for port in os.environ["PBFT_PORTS"].split(","))
 harness.get_global_cluster = lambda: FRONT_ENDS
+
+
+@pytest.fixture(autouse=True)
+def sync_before_reading_a_write_of_another_session(request, monkeypatch):
+    """test_lock_ephemeral creates a node in one session and reads it at once in another, which may use a different
+    front end. ZooKeeper guarantees that such a read sees the node only after a sync, which the test omits."""
+    if request.node.name != "test_lock_ephemeral":
+        return
+    get = KazooClient.get
+
+    def get_after_sync(client, path, watch=None):
+        client.sync(path)
+        return get(client, path, watch)
+
+    monkeypatch.setattr(KazooClient, "get", get_after_sync)
 
 
 def pytest_unconfigure():
