@@ -26,7 +26,7 @@ enum PlantedBug {
     LOST_DELETE(Violation.Check.LINEARIZABILITY, "checkpoint"),
     REORDERED_OUTCOMES(Violation.Check.LEDGER, "pbft-replica"),
     DESCRIPTOR_LEAK(Violation.Check.GROWTH, "pbft-replica"),
-    MISSING_JOURNAL_FSYNC(Violation.Check.LINEARIZABILITY, "checkpoint"),
+    MISSING_JOURNAL_FSYNC(Violation.Check.DURABILITY, "checkpoint"),
     MISSING_GATEWAY_FSYNC(Violation.Check.LINEARIZABILITY, "services/gateway"),
     MISSING_DIRECTORY_FSYNC(Violation.Check.DURABILITY, "checkpoint", "crypto");
 

@@ -2,8 +2,10 @@ package io.pbft.trials.chaos;
 
 import io.pbft.benchmarks.Programs;
 import io.pbft.benchmarks.programs.Poll;
+import io.pbft.checkpoint.journal.SegmentJournal;
 import io.pbft.protocol.membership.FeatureLevel;
 import java.io.IOException;
+import java.nio.ByteBuffer;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -70,7 +72,8 @@ final class PowerCuts {
         List<Machine> punctual = cluster.operators.without(late);
         cluster.awaitReady(punctual);
         cluster.operators.raiseLevel(punctual);
-        cutAll(Optional.empty(), () -> true);
+        cutAll(() -> true);
+        restartAll(Optional.empty());
         awaitRecovery();
         for (Machine member : cluster.members) {
             cluster.await(
@@ -102,7 +105,11 @@ final class PowerCuts {
                 primary.start().run();
                 yield true;
             }
-            case ALL -> cutAll(Optional.empty(), () -> true);
+            case ALL -> {
+                cutAllAndCheckJournals();
+                restartAll(Optional.empty());
+                yield true;
+            }
             case GATEWAY, OBSERVER -> {
                 Host host = cut == Cut.GATEWAY ? clients.gateway : clients.observer;
                 host.cutPower();
@@ -122,19 +129,52 @@ final class PowerCuts {
         return cluster.members.get(1 + Math.floorMod(settings.seed() + hits.size(), cluster.members.size() - 1));
     }
 
-    private boolean cutAll(Optional<Machine> leaving, Poll.Condition probe) throws IOException, InterruptedException {
+    private List<Host> allHosts() {
         List<Host> hosts = new ArrayList<>(List.of(clients.gateway, clients.observer));
         cluster.machines.forEach(machine -> hosts.add(machine.host()));
+        return hosts;
+    }
+
+    private boolean cutAll(Poll.Condition probe) throws IOException, InterruptedException {
         pauses.suspend();
-        boolean hit = Host.cutPower(hosts, List.of(), probe);
-        start(hosts);
+        return Host.cutPower(allHosts(), List.of(), probe);
+    }
+
+    /**
+     * Checks that every journal keeps the groups that its replica considered durable. The clients cannot detect lost
+     * votes reliably: depending on the moment of the cut, they see wrong results, a pause or nothing.
+     */
+    private void cutAllAndCheckJournals() throws IOException, InterruptedException {
+        List<Long> durable = new ArrayList<>();
+        cutAll(() -> {
+            for (Machine member : cluster.members) {
+                durable.add(lastDurableGroup(member));
+            }
+            return true;
+        });
+        for (int i = 0; i < durable.size(); i++) {
+            Machine member = cluster.members.get(i);
+            long kept = SegmentJournal.inspect(member.folder().path()).groups();
+            require(
+                    kept >= durable.get(i),
+                    member.name + " kept only " + kept + " of its journal's " + durable.get(i) + " durable groups");
+        }
+    }
+
+    /** Reads the number that follows the journal ID in the mark file, which the replica updates after each fsync. */
+    private static long lastDurableGroup(Machine member) throws IOException {
+        Path mark = member.folder().path().resolve("journal.mark");
+        return ByteBuffer.wrap(Files.readAllBytes(mark)).getLong(Long.BYTES);
+    }
+
+    private void restartAll(Optional<Machine> leaving) throws IOException, InterruptedException {
+        start(allHosts());
         // The replica of an expelled organization may exit once it learns of the new era.
         leaving.ifPresent(machine -> machine.server.allowExit());
         for (Machine member : leaving.map(cluster.operators::without).orElse(cluster.members)) {
             cluster.awaitServing(member);
         }
         pauses.resume();
-        return hit;
     }
 
     /** Cuts once the replica is fetching the state. It must then continue the rejoin without the option. */
@@ -162,7 +202,8 @@ final class PowerCuts {
                 .map(machine -> machine.folder().path().resolve(proof))
                 .toList();
         awaitClosely("a replica stores " + proof, () -> proofs.stream().anyMatch(Files::exists));
-        boolean hit = cutAll(Optional.of(leaving), () -> !proofs.stream().allMatch(Files::exists));
+        boolean hit = cutAll(() -> !proofs.stream().allMatch(Files::exists));
+        restartAll(Optional.of(leaving));
         finish.run();
         return hit;
     }
