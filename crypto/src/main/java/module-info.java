@@ -14,5 +14,6 @@ module io.pbft.crypto {
             io.pbft.cli,
             io.pbft.gateway,
             io.pbft.protocol,
-            io.pbft.replica;
+            io.pbft.replica,
+            io.pbft.simulator;
 }

@@ -1,6 +1,7 @@
 package io.pbft.crypto;
 
 import io.pbft.crypto.io.DurableFiles;
+import io.pbft.crypto.io.TextFiles;
 import java.io.IOException;
 import java.io.InputStream;
 import java.nio.charset.StandardCharsets;
@@ -257,24 +258,12 @@ public final class KeyFiles {
                 throw new KeyFileException("the " + kind + " key file " + file + " is larger than " + FILE_BYTES_MAX
                         + " bytes, so it cannot be a key");
             }
-            return decodeText(content);
+            return TextFiles.decode(content);
         } catch (NoSuchFileException e) {
             throw new KeyFileException("the " + kind + " key file " + file + " does not exist", e);
         } catch (IOException e) {
             throw new KeyFileException("cannot read the " + kind + " key file " + file + ": " + describe(e), e);
         }
-    }
-
-    /** Decodes ASCII or UTF-16. PEM is ASCII, but a PowerShell redirect writes it as UTF-16. */
-    private static String decodeText(byte[] content) {
-        int first = content.length < 2 ? -1 : ((content[0] & 0xff) << 8) | (content[1] & 0xff);
-        if (first == 0xfffe || (first > 0 && (first & 0xff) == 0)) {
-            return new String(content, StandardCharsets.UTF_16LE);
-        }
-        if (first == 0xfeff || (first > 0 && first < 0x100)) {
-            return new String(content, StandardCharsets.UTF_16BE);
-        }
-        return new String(content, StandardCharsets.ISO_8859_1);
     }
 
     private static String describe(Exception e) {

@@ -1,8 +1,8 @@
 package io.pbft.crypto;
 
+import io.pbft.crypto.io.TextFiles;
 import java.io.IOException;
 import java.io.InputStream;
-import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.Base64;
@@ -49,10 +49,7 @@ public final class PublicKeyFormats {
         if (content.length > FILE_BYTES_MAX) {
             throw new IllegalArgumentException("a public key file has at most " + FILE_BYTES_MAX + " bytes");
         }
-        Bytes bytes = Bytes.wrap(content);
-        boolean utf16 = bytes.startsWith(Bytes.fromHex("fffe")) || bytes.startsWith(Bytes.fromHex("feff"));
-        return keyAfter(DER_PREFIX, bytes)
-                .orElseGet(() -> parse(new String(content, utf16 ? StandardCharsets.UTF_16 : StandardCharsets.UTF_8)));
+        return keyAfter(DER_PREFIX, Bytes.wrap(content)).orElseGet(() -> parse(TextFiles.decode(content)));
     }
 
     /**

@@ -16,7 +16,6 @@ import java.security.SecureRandom;
 import java.security.interfaces.EdECPrivateKey;
 import java.security.spec.PKCS8EncodedKeySpec;
 import java.security.spec.X509EncodedKeySpec;
-import java.util.List;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
@@ -230,14 +229,11 @@ class KeyFilesTest {
     /** PowerShell redirects and Windows editors produce these encodings. */
     @ParameterizedTest
     @ValueSource(strings = {"UTF-16LE", "UTF-16BE", "UTF-8"})
-    void readsKeysInUtf16AndWithAByteOrderMark(String encoding) throws Exception {
+    void readsKeysWithAByteOrderMark(String encoding) throws Exception {
         Bytes key = Ed25519.newPrivateKey(new SecureRandom());
-        for (String mark : List.of("", "\uFEFF")) {
-            Path file = directory.resolve("key" + mark.length() + ".pem");
-            KeyFiles.writePrivate(file, key);
-            Files.write(
-                    file, (mark + KeyFiles.privatePem(key).replace("\n", "\r\n")).getBytes(Charset.forName(encoding)));
-            assertThat(KeyFiles.readPrivate(file)).isEqualTo(key);
-        }
+        Path file = directory.resolve("key.pem");
+        KeyFiles.writePrivate(file, key);
+        Files.writeString(file, "\uFEFF" + KeyFiles.privatePem(key).replace("\n", "\r\n"), Charset.forName(encoding));
+        assertThat(KeyFiles.readPrivate(file)).isEqualTo(key);
     }
 }

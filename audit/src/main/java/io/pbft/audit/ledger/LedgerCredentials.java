@@ -1,5 +1,6 @@
 package io.pbft.audit.ledger;
 
+import io.pbft.crypto.io.TextFiles;
 import io.pbft.replica.ledger.location.HttpCredential;
 import io.pbft.support.CliException;
 import io.pbft.support.text.Phrases;
@@ -9,7 +10,6 @@ import java.io.IOException;
 import java.io.InputStream;
 import java.net.URI;
 import java.net.URISyntaxException;
-import java.nio.charset.StandardCharsets;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
@@ -86,7 +86,7 @@ public final class LedgerCredentials implements Supplier<HttpCredential> {
             if (content.length > FILE_BYTES_MAX) {
                 throw CliException.usage("cannot read the credentials in " + file + ": the file exceeds 1 MiB");
             }
-            return new String(content, StandardCharsets.UTF_8).replaceFirst("^\\uFEFF", "");
+            return TextFiles.decode(content);
         } catch (IOException e) {
             // The variable may hold a secret by mistake, and the exception repeats its value.
             throw CliException.usage("cannot read the file that " + FILE_VARIABLE + " names: "
@@ -103,7 +103,7 @@ public final class LedgerCredentials implements Supplier<HttpCredential> {
             if (!line.isEmpty() && !line.startsWith("#") && !addLine(line, listed)) {
                 throw CliException.usage("cannot read the credentials in " + origin + ": line " + (i + 1)
                         + " must be \"URL basic USER:PASSWORD\", \"URL bearer TOKEN\", \"URL?SIGNED_QUERY\" or"
-                        + " \"URL s3 REGION KEY_ID SECRET_KEY [SESSION_TOKEN]\", in UTF-8");
+                        + " \"URL s3 REGION KEY_ID SECRET_KEY [SESSION_TOKEN]\"");
             }
         }
     }

@@ -6,7 +6,6 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import io.pbft.replica.ledger.location.HttpCredential;
 import java.io.IOException;
 import java.net.URI;
-import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
@@ -83,9 +82,6 @@ class LedgerCredentialsTest {
                     .hasMessageContaining("line 2")
                     .hasMessageNotContaining("hunter2");
         }
-        Path utf16 = Files.writeString(dir.resolve("utf16"), "https://a.example bearer x", StandardCharsets.UTF_16);
-        assertThatThrownBy(() -> new LedgerCredentials(Map.of(LedgerCredentials.FILE_VARIABLE, utf16.toString()), URL))
-                .hasMessageContaining("UTF-8");
         assertThatThrownBy(() -> new LedgerCredentials(
                         Map.of(LedgerCredentials.FILE_VARIABLE, "https://a.example bearer hunter2"), URL))
                 .hasMessageContaining("No such file")

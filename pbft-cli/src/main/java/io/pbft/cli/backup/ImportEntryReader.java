@@ -14,7 +14,7 @@ import io.pbft.protocol.kv.KvOperation;
 import java.io.Closeable;
 import java.io.IOException;
 import java.io.InputStream;
-import java.nio.charset.CharacterCodingException;
+import java.io.Reader;
 import java.nio.charset.StandardCharsets;
 import java.util.HashMap;
 import java.util.Map;
@@ -32,7 +32,6 @@ final class ImportEntryReader implements Closeable {
     private static final String EXAMPLE = "{\"key\":\"greeting\",\"value\":\"hello\"}";
 
     private static final JsonFactory JSON = JsonFactory.builder()
-            .disable(JsonFactory.Feature.CANONICALIZE_FIELD_NAMES)
             .streamReadConstraints(StreamReadConstraints.builder()
                     // Leaves room for Base64. The exact limits are checked after decoding.
                     .maxStringLength(2 * KvOperation.VALUE_BYTES_MAX)
@@ -51,13 +50,11 @@ final class ImportEntryReader implements Closeable {
         }
     }
 
-    private final UnicodeReader reader;
     private final JsonParser parser;
     private long entryLine = 1;
 
     ImportEntryReader(InputStream in) throws IOException {
-        this.reader = new UnicodeReader(in);
-        this.parser = JSON.createParser(reader);
+        this.parser = JSON.createParser(in);
     }
 
     /**
@@ -70,11 +67,6 @@ final class ImportEntryReader implements Closeable {
             return advanceToObject() ? Optional.of(new Entry(entryLine, readObject())) : Optional.empty();
         } catch (IllegalArgumentException e) {
             throw new InvalidInput(entryLine, String.valueOf(e.getMessage()), e);
-        } catch (CharacterCodingException e) {
-            throw errorAtCurrentLine(
-                    "the text is not valid " + reader.charset() + " (save the file as UTF-8, decompress it if it is"
-                            + " compressed, and use keyBase64 and valueBase64 for binary data)",
-                    e);
         } catch (StreamConstraintsException e) {
             throw errorAtCurrentLine(
                     "a field is too large or too deeply nested (a key has at most " + Limits.KEY_BYTES_MAX
@@ -84,7 +76,8 @@ final class ImportEntryReader implements Closeable {
             throw errorAtCurrentLine("the input is truncated: it ends inside a JSON document", e);
         } catch (JsonProcessingException e) {
             throw errorAtCurrentLine(
-                    "invalid JSON (" + e.getOriginalMessage() + "); expected objects such as " + EXAMPLE, e);
+                    "invalid JSON (" + e.getOriginalMessage() + "); expected objects such as " + EXAMPLE
+ + " in uncompressed UTF-8, with keyBase64 and valueBase64 for binary data", e);
         }
     }
 
@@ -124,7 +117,7 @@ final class ImportEntryReader implements Closeable {
         return new KvOperation.Put(decodeField(fields, "key"), decodeField(fields, "value"));
     }
 
-    private static Bytes decodeField(Map<String, String> fields, String name) {
+    private Bytes decodeField(Map<String, String> fields, String name) {
         String plain = fields.get(name);
         String encoded = fields.get(name + BASE64_SUFFIX);
         if (plain == null && encoded != null) {
@@ -138,6 +131,11 @@ final class ImportEntryReader implements Closeable {
         if (!StandardCharsets.UTF_8.newEncoder().canEncode(plain)) {
             throw new IllegalArgumentException("\"" + name + "\" contains an unpaired surrogate escape, which is not"
                     + " valid Unicode (use " + name + BASE64_SUFFIX + " for binary data)");
+        }
+        // Jackson rejects invalid UTF-8, but its reader for UTF-16 replaces invalid text.
+        if (parser.getInputSource() instanceof Reader && plain.contains("\uFFFD")) {
+            throw new IllegalArgumentException("\"" + name + "\" contains invalid UTF-16 or the replacement character"
+                    + " U+FFFD (check the text, and save the file as UTF-8)");
         }
         return Bytes.utf8(plain);
     }

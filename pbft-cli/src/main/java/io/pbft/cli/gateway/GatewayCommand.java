@@ -13,6 +13,7 @@ import io.pbft.crypto.Bytes;
 import io.pbft.crypto.Digest;
 import io.pbft.crypto.NativeProvider;
 import io.pbft.crypto.io.DurableFiles;
+import io.pbft.crypto.io.TextFiles;
 import io.pbft.etcd.server.ServerTls;
 import io.pbft.gateway.Access;
 import io.pbft.gateway.Gateway;
@@ -25,7 +26,6 @@ import java.io.IOException;
 import java.io.InputStream;
 import java.math.BigDecimal;
 import java.net.InetSocketAddress;
-import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.attribute.PosixFilePermissions;
@@ -243,7 +243,7 @@ public final class GatewayCommand implements Callable<Integer> {
 
     private static String readToken(InputFile file) {
         try (InputStream in = file.open()) {
-            return new String(in.readNBytes(TOKEN_FILE_BYTES_MAX), StandardCharsets.UTF_8).replace("\uFEFF", "");
+            return TextFiles.decode(in.readNBytes(TOKEN_FILE_BYTES_MAX));
         } catch (IOException e) {
             throw file.readError(e);
         }

@@ -1,5 +1,6 @@
 package io.pbft.cli.recover;
 
+import io.pbft.crypto.io.TextFiles;
 import io.pbft.support.CliException;
 import io.pbft.support.text.Phrases;
 import java.io.IOException;
@@ -29,14 +30,14 @@ final class ProgramDigests {
         String advice = ". Create it from a trusted copy of the program, for example with: sha256sum /path/to/pbft.jar";
         List<String> lines;
         try {
-            lines = Files.readString(file).replaceFirst("^\uFEFF", "").lines().toList();
+            lines = TextFiles.decode(Files.readAllBytes(file)).lines().toList();
         } catch (IOException e) {
             throw CliException.usage(
-                    "cannot read " + file + " as UTF-8 text: " + Phrases.describeFileError(e) + advice, e);
+                    "cannot read " + file + ": " + Phrases.describeFileError(e) + advice, e);
         }
         for (int i = 0; i < lines.size(); i++) {
             Matcher line = LINE.matcher(lines.get(i));
-            if (line.matches() && !line.group(2).contains("\0")) {
+            if (line.matches() && !line.group(2).matches(".*[\0\uFFFD].*")) {
                 digests.put(Path.of(line.group(2)), line.group(1));
             } else if (!lines.get(i).isBlank() && !lines.get(i).startsWith("#")) {
                 throw CliException.usage(file + ", line " + (i + 1)

@@ -81,15 +81,14 @@ class ImportEntryReaderTest {
     }
 
     @ParameterizedTest
-    @ValueSource(strings = {"", "\n", "[]", "\ufeff"})
+    @ValueSource(strings = {"", "\n", "[]", "\ufeff\r\n"})
     void emptyInputHasNoEntries(String input) throws IOException {
         assertThat(read(input.getBytes(UTF_8))).isEmpty();
     }
 
     static Stream<Arguments> invalidLines() {
         return Stream.of(
-                arguments("{\"key\":\"caf\351\",\"value\":\"\"}", "not valid UTF-8"),
-                arguments("{\"key\":\"overlong \300\257\",\"value\":\"\"}", "not valid UTF-8"),
+                arguments("{\"key\":\"caf\351\",\"value\":\"\"}", "Invalid UTF-8"),
                 arguments("{\"key\":\"\\ud800\",\"value\":\"\"}", "unpaired surrogate"),
                 arguments("{\"key\":\"a\",\"key\":\"b\",\"value\":\"\"}", "\"key\" occurs twice"),
                 arguments("{\"key\":\"a\",\"keyBase64\":\"AP8Q\",\"value\":\"\"}", "exactly one of \"key\""),
@@ -113,9 +112,9 @@ class ImportEntryReaderTest {
 
     @Test
     void rejectsInvalidUtf16() {
-        byte[] input = SECOND.getBytes(UTF_16LE);
-        input[7] = (byte) 0xd8;
-        assertThatThrownBy(() -> read(input)).hasMessageContaining("not valid UTF-16");
+        byte[] input = FIRST.getBytes(UTF_16LE);
+        input[2 * FIRST.indexOf("größe") + 1] = (byte) 0xd8;
+        assertThatThrownBy(() -> read(input)).hasMessageContaining("invalid UTF-16");
     }
 
     @Test

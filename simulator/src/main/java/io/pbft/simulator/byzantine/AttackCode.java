@@ -1,5 +1,6 @@
 package io.pbft.simulator.byzantine;
 
+import io.pbft.crypto.io.TextFiles;
 import io.pbft.simulator.adversary.Attack;
 import java.io.IOException;
 import java.io.InputStream;
@@ -7,7 +8,6 @@ import java.io.UncheckedIOException;
 import java.lang.reflect.Constructor;
 import java.lang.reflect.Modifier;
 import java.net.URISyntaxException;
-import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
@@ -77,11 +77,7 @@ public final class AttackCode {
         if (!Files.isRegularFile(Path.of(file))) {
             throw new AttackException("there is no file " + Path.of(file).toAbsolutePath());
         }
-        byte[] bytes = Files.readAllBytes(Path.of(file));
-        // Editors on Windows may write a byte order mark or UTF-16. Its marks start with FE or FF, unlike any UTF-8.
-        boolean isUtf16 = bytes.length > 0 && (bytes[0] & 0xfe) == 0xfe;
-        String source = new String(bytes, isUtf16 ? StandardCharsets.UTF_16 : StandardCharsets.UTF_8)
-                .replaceFirst("^\\x{FEFF}", "");
+        String source = TextFiles.decode(Files.readAllBytes(Path.of(file)));
         AttackCode known = LOADED.get(file);
         if (known != null && known.source.equals(source)) {
             return known;
