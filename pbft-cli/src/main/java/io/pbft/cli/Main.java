@@ -6,7 +6,7 @@ import io.pbft.cli.support.Failures;
 import io.pbft.cli.support.StackTraces;
 import io.pbft.cli.support.StandardOutput;
 import io.pbft.cli.text.ArgumentBytesWriter;
-import io.pbft.cli.text.RawArguments;
+import io.pbft.cli.text.Arguments;
 import io.pbft.support.Exit;
 import io.pbft.support.text.ArgumentBytes;
 import io.pbft.support.text.TerminalText;
@@ -27,21 +27,17 @@ public final class Main {
     private Main() {}
 
     public static void main(String[] args) {
-        String[] typed;
-        try {
-            typed = RawArguments.recover(args);
-        } catch (IllegalArgumentException e) {
-            System.err.println("pbft: " + e.getMessage());
+        Arguments.findDecodingError(args).ifPresent(error -> {
+            System.err.println("pbft: " + error);
             System.exit(Exit.USAGE);
-            return;
-        }
-        if (typed.length == 0 || !typed[0].equals("replica")) {
+        });
+        if (args.length == 0 || !args[0].equals("replica")) {
             avoidJdkSpawnHelper();
         }
         ownsProcess = true;
         int exit = Exit.UNREACHABLE;
         try {
-            exit = run(typed);
+            exit = run(args);
         } catch (Error e) {
             // Uncaught, an exhausted heap would exit with 1, which for get means that the key is absent.
             System.err.println("pbft: " + StackTraces.of(e));
@@ -79,7 +75,7 @@ public final class Main {
                     Stream.concat(Stream.of(args).skip(1), Stream.of("--" + args[0]))
                             .toArray(String[]::new));
         }
-        int exit = commandLine(args).setOut(out).setErr(err).execute(RawArguments.escapeDataDashes(args));
+        int exit = commandLine(args).setOut(out).setErr(err).execute(Arguments.escapeDataDashes(args));
         return checkOutput(out, err, exit);
     }
 

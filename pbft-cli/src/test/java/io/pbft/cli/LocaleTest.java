@@ -2,41 +2,37 @@ package io.pbft.cli;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
-import java.util.List;
-import java.util.concurrent.TimeUnit;
-import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.condition.EnabledOnOs;
 import org.junit.jupiter.api.condition.OS;
 import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 
 /** Cron, systemd and containers set no locale. */
 class LocaleTest {
-    @TempDir
-    private Path temp;
-
-    @Test
+    /** The argument is given in the notation of printf. It is "ö" in UTF-8 or in Latin-1. */
+    @ParameterizedTest
+    @CsvSource({
+        "C, \\303\\266, Set LC_ALL=C.UTF-8",
+        "C.UTF-8, \\366, argument 6 is not valid UTF-8",
+        "C.UTF-8, \\303\\266?, found \"ö?\""
+    })
     @EnabledOnOs(OS.LINUX)
-    void argumentsKeepTheirBytesWithoutALocale() throws Exception {
+    void argumentKeepsItsBytesOrIsRefused(String locale, String key, String error, @TempDir Path temp)
+            throws Exception {
         CommandRun.of("init", "--dir", temp.resolve("c"));
-        List<String> command = List.of(
-                Path.of(System.getProperty("java.home"), "bin", "java").toString(),
-                "-cp",
-                System.getProperty("java.class.path"),
-                Main.class.getName(),
-                "get",
-                "--dir",
-                temp.resolve("c").toString(),
-                "--encoding",
-                "hex",
-                "größe?");
-        ProcessBuilder builder = new ProcessBuilder(command).redirectErrorStream(true);
-        builder.environment().put("LC_ALL", "C");
-        Process process = builder.start();
-        String said = new String(process.getInputStream().readAllBytes(), StandardCharsets.UTF_8);
-        assertThat(process.waitFor(1, TimeUnit.MINUTES)).isTrue();
-        assertThat(said).contains("KEY: expected", "found \"größe?\"");
-        assertThat(process.exitValue()).isEqualTo(2);
+        String command = "LC_ALL=%s exec '%s/bin/java' -cp '%s' %s get --dir '%s' --encoding hex \"$(printf '%s')\""
+                .formatted(
+                        locale,
+                        System.getProperty("java.home"),
+                        System.getProperty("java.class.path"),
+                        Main.class.getName(),
+                        temp.resolve("c"),
+                        key);
+        try (PbftProcess process = PbftProcess.shell(command)) {
+            assertThat(process.result().err()).contains(error);
+            assertThat(process.result().exit()).isEqualTo(2);
+        }
     }
 }

@@ -2,7 +2,7 @@ package io.pbft.cli;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.pbft.cli.text.RawArguments;
+import io.pbft.cli.text.Arguments;
 import io.pbft.simulator.SimOptions;
 import io.pbft.support.Exit;
 import io.pbft.support.text.TerminalText;
@@ -53,7 +53,7 @@ class SimSpellingTest {
 
     @Test
     void messagesOfAllCommandsShowADashAsTyped() {
-        String escaped = RawArguments.escapeDataDashes(new String[] {"-n"})[0];
+        String escaped = Arguments.escapeDataDashes(new String[] {"-n"})[0];
         assertThat(TerminalText.escapeMultiline("found " + escaped)).isEqualTo("found -n");
     }
 }

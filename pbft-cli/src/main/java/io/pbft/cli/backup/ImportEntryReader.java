@@ -77,7 +77,8 @@ final class ImportEntryReader implements Closeable {
         } catch (JsonProcessingException e) {
             throw errorAtCurrentLine(
                     "invalid JSON (" + e.getOriginalMessage() + "); expected objects such as " + EXAMPLE
- + " in uncompressed UTF-8, with keyBase64 and valueBase64 for binary data", e);
+                            + " in uncompressed UTF-8, with keyBase64 and valueBase64 for binary data",
+                    e);
         }
     }
 

@@ -32,8 +32,7 @@ final class ProgramDigests {
         try {
             lines = TextFiles.decode(Files.readAllBytes(file)).lines().toList();
         } catch (IOException e) {
-            throw CliException.usage(
-                    "cannot read " + file + ": " + Phrases.describeFileError(e) + advice, e);
+            throw CliException.usage("cannot read " + file + ": " + Phrases.describeFileError(e) + advice, e);
         }
         for (int i = 0; i < lines.size(); i++) {
             Matcher line = LINE.matcher(lines.get(i));

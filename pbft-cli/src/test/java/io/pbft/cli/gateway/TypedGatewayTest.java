@@ -134,13 +134,14 @@ class TypedGatewayTest {
     }
 
     @Test
-    void callPreservesTextUnderTheCLocale(@TempDir Path dir) throws Exception {
+    void callPrintsUtf8UnderTheCLocale(@TempDir Path dir) throws Exception {
         Path script = Files.writeString(
                 dir.resolve("call.sh"),
                 "LC_ALL=C exec " + Path.of(System.getProperty("java.home"), "bin", "java")
                         + " -XX:TieredStopAtLevel=1 -cp '"
                         + System.getProperty("java.class.path") + "' " + Main.class.getName() + " call --json --dir "
-                        + cluster.shop + " --service agenda '{\"type\":\"Remove\",\"title\":\"größe😀\"}'");
+                        + cluster.shop
+                        + " --service agenda '{\"type\":\"Remove\",\"title\":\"gr\\u00f6\\u00dfe\\ud83d\\ude00\"}'");
         PbftProcess.Result result = shell("sh " + script);
         assertThat(List.of(result.out(), result.err()))
                 .allSatisfy(text -> assertThat(text).contains("[NO_ENTRY] there is no entry größe😀"));

@@ -50,8 +50,8 @@ class ArgumentBytesTest {
 
     @Test
     void onlyHelpAndVersionAreShortOptions() {
-        String[] words = RawArguments.escapeDataDashes(
-                new String[] {"-h", "-V", "-hello", "-5", "-.5", "--dir", "-", "-Version"});
+        String[] words =
+                Arguments.escapeDataDashes(new String[] {"-h", "-V", "-hello", "-5", "-.5", "--dir", "-", "-Version"});
         assertThat(words).startsWith("-h", "-V").contains("-5", "-.5", "--dir", "-");
         assertThat(words[2]).doesNotStartWith("-");
         assertThat(ArgumentBytes.unescapeDash(words[2])).isEqualTo("-hello");

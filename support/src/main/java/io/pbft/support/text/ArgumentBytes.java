@@ -10,7 +10,7 @@ import java.nio.charset.CodingErrorAction;
 import java.nio.charset.StandardCharsets;
 
 /**
- * Converts arbitrary bytes to a string and back without loss, so that they can pass through the command-line parser.
+ * Converts arbitrary bytes to a string and back without loss, so that a command can print them through a writer.
  * Valid UTF-8 is decoded normally. Each invalid byte becomes the unpaired low surrogate 0xDC00 plus its value, as in
  * Python's "surrogateescape". Stateless and thread-safe.
  */

@@ -4,10 +4,14 @@ import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.Locale;
+import java.util.Map;
 import java.util.function.IntPredicate;
 
 /** Escapes text for a terminal. Control characters in a value could otherwise move the cursor or inject input. */
 public final class TerminalText {
+    private static final int FILE_TYPE_BITS = 0xF000;
+    private static final int CHARACTER_DEVICE = 0x2000;
+
     private TerminalText() {}
 
     /** Returns {@code words} on one line, with backslash escapes for control characters and invalid bytes. */
@@ -58,25 +62,22 @@ public final class TerminalText {
         return isTerminal(1);
     }
 
-    /** Whether a user can answer a question. A background job cannot, because reading its terminal would stop it. */
+    /** Whether a user can read a question on standard error and answer it on standard input. */
     public static boolean isInteractive() {
-        try {
-            // After the program's name, field 2 is its process group, and field 5 is the terminal's foreground group.
-            String stat = Files.readString(Path.of("/proc/self/stat"));
-            String[] fields = stat.substring(stat.lastIndexOf(')') + 2).split(" ", -1);
-            return isTerminal(0) && isTerminal(2) && fields[2].equals(fields[5]);
-        } catch (IOException e) {
-            return false;
-        }
+        return isTerminal(0) && isTerminal(2);
     }
 
-    private static boolean isTerminal(int fd) {
+    /**
+     * Treats every character device except {@code /dev/null} as a terminal. {@link System#console} does not suffice,
+     * because it is absent if either input or output is redirected, as in {@code xargs pbft get}.
+     */
+    private static boolean isTerminal(int descriptor) {
         try {
-            String target =
-                    Files.readSymbolicLink(Path.of("/proc/self/fd/" + fd)).toString();
-            return target.startsWith("/dev/pts/") || target.startsWith("/dev/tty") || target.equals("/dev/console");
+            Map<String, Object> file = Files.readAttributes(Path.of("/dev/fd/" + descriptor), "unix:mode,rdev");
+            return file.get("mode") instanceof Integer mode
+                    && (mode & FILE_TYPE_BITS) == CHARACTER_DEVICE
+                    && !Files.getAttribute(Path.of("/dev/null"), "unix:rdev").equals(file.get("rdev"));
         } catch (IOException | UnsupportedOperationException e) {
-            // Terminals are detected only on Linux. Elsewhere, the output is not escaped.
             return false;
         }
     }
