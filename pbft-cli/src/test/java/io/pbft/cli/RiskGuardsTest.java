@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
 import io.pbft.cli.cluster.ClusterDirectory;
+import io.pbft.protocol.BuiltInService;
 import io.pbft.protocol.ClusterConfig;
 import io.pbft.protocol.membership.ClusterIds;
 import io.pbft.support.Exit;
@@ -16,6 +17,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Set;
 import java.util.regex.Pattern;
 import java.util.stream.Stream;
 import java.util.zip.Adler32;
@@ -42,7 +44,7 @@ class RiskGuardsTest {
     /** The directory does not exist, so no server could start even if its guard failed. */
     @ParameterizedTest
     @CsvSource({
-        "init --dir D, experimental guest service",
+        "import-zookeeper --dir D --host 0.0.0.0 ., 0.0.0.0:7000 is a wildcard",
         "init --dir D --services kv --replica a:1 --replica b:1 --replica c:1 --replica d:1, keys of all replicas",
         "init --dir D --services kv --host 0.0.0.0, 0.0.0.0:7000 is a wildcard",
         "init --dir D --services kv --replica [::]:1 --replica b:1 --replica c:1 --replica d:1, [::]:1 is a wildcard",
@@ -52,23 +54,18 @@ class RiskGuardsTest {
         "guest forward --dir D cache 6379 --listen 0.0.0.0, without authentication",
         "observer --data D --genesis D --from D --http 0.0.0.0, without authentication"
     })
-    void strictCommandStopsBeforeAnyChange(String line, String warning) {
-        CommandRun run = run(line + " --strict");
+    void riskStopsTheCommandBeforeAnyChange(String line, String warning) {
+        CommandRun run = run(line);
 
         assertThat(run.err()).contains(warning, "--accept-risks");
-        assertThat(run.exit()).isEqualTo(line.startsWith("init") ? Exit.NEGATIVE_RESULT : 2);
+        assertThat(run.exit()).isEqualTo(line.matches("(init|import).*") ? Exit.NEGATIVE_RESULT : 2);
         assertThat(temp).isEmptyDirectory();
     }
 
     @ParameterizedTest
-    @ValueSource(
-            strings = {
-                "init --dir D",
-                "init --dir D --strict --accept-risks",
-                "init --dir D --services kv --host 0.0.0.0"
-            })
-    void scriptContinuesAfterTheWarning(String line) {
-        CommandRun run = run(line);
+    @ValueSource(strings = {"--accept-risks", "--accept-risks --strict"})
+    void acceptedRiskIsOnlyPrinted(String options) {
+        CommandRun run = run("init --dir D --host 0.0.0.0 " + options);
 
         assertThat(run.err()).startsWith("Warning: ");
         assertThat(run.exit()).isZero();
@@ -86,22 +83,28 @@ class RiskGuardsTest {
     @Test
     @Tag("slow")
     @EnabledOnOs(OS.LINUX)
-    void commandAsksOnATerminalOnlyIfItsOutputIsNotCaptured() throws Exception {
+    void commandAsksOnATerminalUnlessItIsStrictOrItsOutputIsCaptured() throws Exception {
         assumeTrue(Files.isExecutable(Path.of("/usr/bin/script")));
 
-        assertThat(initOnATerminal(Main.class).out()).contains("Continue? [y/N]", "Nothing was changed");
-        assertThat(initOnATerminal(CapturingProgram.class).exit()).isZero();
+        assertThat(initOnATerminal(Main.class, "", "n").out()).contains("Continue? [y/N]", "Nothing was changed");
+        assertThat(initOnATerminal(Main.class, "--strict", "y").out())
+                .contains("Nothing was changed")
+                .doesNotContain("Continue?");
+        assertThat(initOnATerminal(CapturingProgram.class, "", "y").exit()).isEqualTo(Exit.NEGATIVE_RESULT);
+        assertThat(initOnATerminal(Main.class, "", "y").exit()).isZero();
     }
 
-    private PbftProcess.Result initOnATerminal(Class<?> program) throws Exception {
-        String command = "exec '%s/bin/java' -cp '%s' '%s' init --dir '%s'"
+    private PbftProcess.Result initOnATerminal(Class<?> program, String option, String answer) throws Exception {
+        String command = "exec '%s/bin/java' -cp '%s' '%s' init --host 0.0.0.0 --dir '%s' %s"
                 .formatted(
                         System.getProperty("java.home"),
                         System.getProperty("java.class.path"),
                         program.getName(),
-                        temp.resolve("cluster"));
+                        temp.resolve("cluster"),
+                        option);
         Path file = Files.writeString(temp.resolve("init.sh"), command);
-        try (PbftProcess process = PbftProcess.shell("echo n | script -qec \"sh '" + file + "'\" /dev/null")) {
+        try (PbftProcess process =
+                PbftProcess.shell("echo " + answer + " | script -qec \"sh '" + file + "'\" /dev/null")) {
             return process.result();
         }
     }
@@ -110,11 +113,12 @@ class RiskGuardsTest {
     void secondPackOfAReplicaIsARisk() {
         run("init --dir D");
         String pack = "pack --dir D --id 0 --file ";
-        assertThat(run(pack + temp.resolve("first") + " --strict").exit()).isZero();
+        assertThat(run(pack + temp.resolve("first")).exit()).isZero();
 
-        assertThat(run(pack + temp.resolve("second") + " --strict").err()).contains("packed before", "--rejoin");
+        assertThat(run(pack + temp.resolve("second")).err()).contains("packed before", "--rejoin");
         assertThat(temp.resolve("second")).doesNotExist();
-        assertThat(run(pack + temp.resolve("second")).exit()).isZero();
+        assertThat(run(pack + temp.resolve("second") + " --accept-risks").exit())
+                .isZero();
     }
 
     /** The directory does not exist, so the replica binds no address. */
@@ -125,7 +129,7 @@ class RiskGuardsTest {
         ByteArrayOutputStream log = new ByteArrayOutputStream();
         System.setErr(new PrintStream(log, true, StandardCharsets.UTF_8));
         try {
-            CommandRun run = run("replica --dir D --id 0 --strict --admin " + host + ":9700");
+            CommandRun run = run("replica --dir D --id 0 --admin " + host + ":9700");
             assertThat(run.err()).doesNotContain("--accept-risks");
         } finally {
             System.setErr(original);
@@ -134,9 +138,8 @@ class RiskGuardsTest {
                 .isEqualTo(warns);
     }
 
-    @ParameterizedTest
-    @CsvSource({"--strict, 1", "--ledger, 0"})
-    void onlyAStrictImportDisablesGuests(String option, int disabled) throws IOException {
+    @Test
+    void importDisablesGuests() throws IOException {
         // The snapshot has a header, no sessions or ACLs, an empty root node, an end marker and a checksum.
         ByteBuffer snapshot = ByteBuffer.allocate(113).putInt(0x5a4b534e).putInt(2);
         snapshot.position(32).putLong(-1).position(100).putInt(1).put((byte) '/');
@@ -145,12 +148,23 @@ class RiskGuardsTest {
         snapshot.putLong(checksum.getValue());
         Path file = Files.write(temp.resolve("snapshot.0"), snapshot.array());
 
-        CommandRun run = run("import-zookeeper --dir D --snapshot-only " + option + " " + file);
+        CommandRun run = run("import-zookeeper --dir D --snapshot-only " + file);
 
         assertThat(run.exit()).as(run.err()).isZero();
+        assertThat(disabledServices()).containsExactly(BuiltInService.GUEST);
+    }
+
+    @Test
+    void defaultsOfInitCarryNoRisk() {
+        CommandRun run = run("init --dir D");
+
+        assertThat(run.err()).isEmpty();
+        assertThat(disabledServices()).containsExactly(BuiltInService.GUEST);
+    }
+
+    private Set<BuiltInService> disabledServices() {
         ClusterConfig cluster = new ClusterDirectory(temp.resolve("cluster")).readNewestConfig();
-        assertThat(ClusterIds.disabledServices(cluster.clusterId())).hasSize(disabled);
-        assertThat(run.err().contains("guest service is enabled")).isEqualTo(disabled == 0);
+        return ClusterIds.disabledServices(cluster.clusterId());
     }
 
     @Test
@@ -159,13 +173,13 @@ class RiskGuardsTest {
         Path peer = Files.createDirectories(temp.resolve("replica-1/ledger"));
         Files.createDirectories(temp.resolve("replica-1/journal"));
         Path archive = Files.createDirectories(temp.resolve("archive"));
-        String prune = "ledger prune " + own + " --before 5000 --strict --copy " + peer;
+        String prune = "ledger prune " + own + " --before 5000 --copy " + peer;
 
         assertThat(run(prune).err()).contains("last complete ledger", "--accept-risks");
         assertThat(run(prune + " --copy " + archive).err()).doesNotContain("last complete ledger");
     }
 
-    /** Each of these classes fails with {@code --strict} after a warning. Any other message must be a note. */
+    /** Each of these classes can fail after a warning. Any other message must be a note. */
     @Test
     void onlyGuardsPrintWarnings() throws IOException {
         Pattern label = Pattern.compile("(?i)\"[^\"\\n]*warning:");
@@ -186,7 +200,7 @@ class RiskGuardsTest {
 
     @Test
     void safeOptionsCauseNoWarning() {
-        assertThat(run("zookeeper --dir D --strict").err()).doesNotContain("Warning");
-        assertThat(run("init --dir D --services kv,guest --strict").err()).isEmpty();
+        assertThat(run("zookeeper --dir D").err()).doesNotContain("Warning");
+        assertThat(run("init --dir D --services kv,guest").err()).isEmpty();
     }
 }

@@ -24,7 +24,7 @@ import picocli.CommandLine.Parameters;
         },
         footer = {
             "Example:",
-            "  pbft client grant --dir D --strict acme --service kv --prefix a/ \\",
+            "  pbft client grant --dir D acme --service kv --prefix a/ \\",
             "      --quota 1GiB --propose FILE"
         })
 final class ClientGrantCommand implements Callable<Integer> {

@@ -45,10 +45,10 @@ public final class ParamsCommand extends CommandGroup {
             },
             footer = {
                 "Examples:",
-                "  pbft params set --dir D --strict sessionWindow=8192 window=512",
-                "  pbft params set --dir D --strict sessionWindow=8192 --after 640",
-                "  pbft params set --dir D --strict preferredPrimary=2",
-                "  pbft params set --dir D --strict preferredPrimary=none",
+                "  pbft params set --dir D sessionWindow=8192 window=512",
+                "  pbft params set --dir D sessionWindow=8192 --after 640",
+                "  pbft params set --dir D preferredPrimary=2",
+                "  pbft params set --dir D preferredPrimary=none",
                 "",
                 "If a cluster without administrators spans several machines, first run with"
                         + " --dry-run on each machine. Then pass the highest reported number to --after on all"

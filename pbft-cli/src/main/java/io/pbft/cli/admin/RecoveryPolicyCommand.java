@@ -65,7 +65,7 @@ public final class RecoveryPolicyCommand {
             },
             footer = {
                 "Example:",
-                "  pbft recover enable --dir D --strict --period 24h \\",
+                "  pbft recover enable --dir D --period 24h \\",
                 "      --agent 0=KEY --agent 1=KEY --agent 2=KEY --agent 3=KEY"
             })
     public static final class Enable implements Callable<Integer> {

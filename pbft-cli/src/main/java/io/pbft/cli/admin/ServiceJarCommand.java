@@ -79,8 +79,8 @@ abstract class ServiceJarCommand implements Callable<Integer> {
             },
             footer = {
                 "Examples:",
-                "  pbft service activate --dir D --strict bank-2.jar",
-                "  pbft service activate --dir D --strict bank-2.jar --propose change.proposal"
+                "  pbft service activate --dir D bank-2.jar",
+                "  pbft service activate --dir D bank-2.jar --propose change.proposal"
             })
     static final class Activate extends ServiceJarCommand {
         @Parameters(

@@ -40,13 +40,14 @@ import picocli.CommandLine.Spec;
             "The backup includes every write that was acknowledged before the command started, and is verified"
                     + " against the signatures of a quorum as it is written. Run this on a replica's machine,"
                     + " as the replica's user.",
-            "If the replica is stopped or stuck, or no quorum confirms that it is up to date, the command warns and"
-                    + " adds the replica's journal to its last certified checkpoint. Then back up every replica."
+            "If the replica is stopped or stuck, or no quorum confirms that it is up to date, the command needs"
+                    + " --accept-risks, and adds the replica's journal to its last certified checkpoint. Then back up"
+                    + " every replica."
         },
         footer = {
             "Examples:",
-            "  pbft backup --strict --dir D monday.backup",
-            "  pbft backup --strict --dir D - | zstd > monday.backup.zst",
+            "  pbft backup --dir D monday.backup",
+            "  pbft backup --dir D - | zstd > monday.backup.zst",
             "  pbft verify --config D/cluster.json monday.backup",
             "",
             "A backup contains all data but no private keys. FILE is never overwritten."

@@ -62,7 +62,7 @@ import picocli.CommandLine.Spec;
             "Examples:",
             "  pbft export --dir D > all.jsonl",
             "  pbft export --dir D user/ | jq -r .value",
-            "  pbft export --dir D --strict --backup monday.backup user/ > users.jsonl",
+            "  pbft export --dir D --backup monday.backup user/ > users.jsonl",
             "  pbft export --dir D --service bank --table accounts --out accounts.jsonl",
             "",
             "  {\"key\":\"greeting\",\"value\":\"hello\"}",

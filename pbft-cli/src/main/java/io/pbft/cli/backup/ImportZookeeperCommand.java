@@ -4,7 +4,7 @@ import io.pbft.checkpoint.tree.StateEntry;
 import io.pbft.cli.cluster.ClusterDirOption;
 import io.pbft.cli.cluster.ClusterDirectory;
 import io.pbft.cli.cluster.LayoutOptions;
-import io.pbft.cli.support.EnvironmentDefaults;
+import io.pbft.cli.support.RiskOptions;
 import io.pbft.protocol.BuiltInService;
 import io.pbft.protocol.ClusterConfig;
 import io.pbft.support.CliException;
@@ -38,9 +38,9 @@ import picocli.CommandLine.Spec;
         },
         footer = {
             "Examples:",
-            "  pbft import-zookeeper --dir NEW --strict /var/lib/zookeeper",
-            "  pbft import-zookeeper --dir NEW --strict /data/zk --log-dir /wal/zk",
-            "  pbft import-zookeeper --dir NEW --strict --snapshot-only snapshot.300001a2f"
+            "  pbft import-zookeeper --dir NEW /var/lib/zookeeper",
+            "  pbft import-zookeeper --dir NEW /data/zk --log-dir /wal/zk",
+            "  pbft import-zookeeper --dir NEW --snapshot-only snapshot.300001a2f"
         })
 public final class ImportZookeeperCommand implements Callable<Integer> {
     @Spec
@@ -63,11 +63,8 @@ public final class ImportZookeeperCommand implements Callable<Integer> {
             description = "Ignore transaction logs. Writes made after the snapshot started may be lost.")
     private boolean snapshotOnly;
 
-    @Option(
-            names = "--strict",
-            fallbackValue = EnvironmentDefaults.FLAG_VALUE,
-            description = "Disable the experimental guest service in the new cluster (default: enabled).")
-    private boolean strict;
+    @Mixin
+    private RiskOptions risks;
 
     @Parameters(index = "0", paramLabel = "PATH", description = "ZooKeeper's dataDir, or one snapshot file.")
     private Path source;
@@ -81,8 +78,8 @@ public final class ImportZookeeperCommand implements Callable<Integer> {
             throw CliException.usage("Cannot import " + source + ", because it does not exist.");
         }
         ClusterDirectory directory = dir.clusterDirectory();
-        ClusterDirectory.Layout planned =
-                layoutOptions.layout().withDisabledServices(strict ? Set.of(BuiltInService.GUEST) : Set.of());
+        ClusterDirectory.Layout planned = layoutOptions.layout().withDisabledServices(Set.of(BuiltInService.GUEST));
+        risks.confirm(RiskOptions.wildcardRisks(planned.replicaAddresses()));
         // Read and validate everything first, so that bad input leaves nothing behind.
         ImportedTree tree = readTree();
         directory.create(planned, cluster -> writeInitialState(tree, directory, cluster));
@@ -94,12 +91,6 @@ public final class ImportZookeeperCommand implements Callable<Integer> {
                 + Phrases.pluralize(tree.droppedEphemerals(), "ephemeral node") + ".");
         out.println("Start the new cluster with: pbft up --dir " + directory.path());
         out.flush();
-        if (planned.disabledServices().isEmpty()) {
-            spec.commandLine()
-                    .getErr()
-                    .println("Note: The experimental guest service is enabled. Unless you need it, start the cluster"
-                            + " and run: pbft service disable --dir " + directory.path() + " guest");
-        }
         return Exit.OK;
     }
 

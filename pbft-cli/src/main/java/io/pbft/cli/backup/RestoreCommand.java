@@ -54,9 +54,9 @@ import picocli.CommandLine.Spec;
         },
         footer = {
             "Examples:",
-            "  zstd -dc monday.backup.zst | pbft restore --strict --keep-clients \\",
+            "  zstd -dc monday.backup.zst | pbft restore --keep-clients \\",
             "      --dir NEW --config OLD/cluster.json -",
-            "  pbft restore --strict --keep-clients --dir NEW --config OLD/cluster.json \\",
+            "  pbft restore --keep-clients --dir NEW --config OLD/cluster.json \\",
             "      0.backup --other-backup 1.backup --other-backup 2.backup \\",
             "      --replica a.example:7000 --replica b.example:7000 \\",
             "      --replica c.example:7000 --replica d.example:7000",
@@ -183,9 +183,7 @@ public final class RestoreCommand implements Callable<Integer> {
             found.add("The backup could be forged, because it was verified only with the keys that it lists itself."
                     + " Pass the old cluster.json as --config.");
         }
-        planned.replicaAddresses()
-                .forEach(
-                        address -> found.addAll(RiskOptions.wildcardRisks(address.getHostString(), address.getPort())));
+        found.addAll(RiskOptions.wildcardRisks(planned.replicaAddresses()));
         if (source.charter().exists()) {
             found.add("The cluster will be restored without its charter, so one administrator will control the data of"
                     + " all organizations. To keep the charter, found a successor with 'pbft genesis build --backup'.");

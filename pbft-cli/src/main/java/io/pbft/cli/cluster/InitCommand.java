@@ -29,12 +29,12 @@ import picocli.CommandLine.Spec;
         description = {"Create the keys and configuration of a new cluster.", "Existing files are never overwritten."},
         footer = {
             "Examples:",
-            "  pbft init --dir D --strict --services kv,etcd",
-            "  pbft init --dir D --strict --services kv --replicas 7 --base-port 9000",
-            "  pbft init --dir D --strict --services kv --compose --image pbft:1",
-            "  pbft init --dir D --strict --services kv --kubernetes bank --image pbft:1",
+            "  pbft init --dir D --services kv,etcd",
+            "  pbft init --dir D --replicas 7 --base-port 9000",
+            "  pbft init --dir D --compose --image pbft:1",
+            "  pbft init --dir D --kubernetes bank --image pbft:1",
             "",
-            "  pbft init --dir D --strict --services kv \\",
+            "  pbft init --dir D \\",
             "      --replica a.example:7000 --public-key KEY_A \\",
             "      --replica b.example:7000 --public-key KEY_B \\",
             "      --replica c.example:7000 --public-key KEY_C \\",
@@ -66,8 +66,9 @@ public final class InitCommand implements Callable<Integer> {
             names = "--services",
             paramLabel = "NAME",
             split = ",",
-            defaultValue = "kv,zookeeper,etcd,guest",
+            defaultValue = "kv,zookeeper,etcd",
             description = "The built-in services to enable (${DEFAULT-VALUE}). The key-value service is always enabled."
+                    + " With the experimental service guest, client 0 can run programs on every replica."
                     + " 'pbft service' changes the choice later.")
     private List<String> services;
 
@@ -115,18 +116,12 @@ public final class InitCommand implements Callable<Integer> {
 
     private List<String> risksOf(ClusterDirectory.Layout planned) {
         List<String> found = new ArrayList<>();
-        if (!spec.commandLine().getParseResult().hasMatchedOption("--services")) {
-            found.add("The default services include the experimental guest service, with which client 0 can run"
-                    + " programs on every replica. Name the services that you need, for example with --services kv.");
-        }
         Stream<String> hosts = planned.replicaAddresses().stream().map(InetSocketAddress::getHostString);
         if (replicaKeys.isEmpty() && hosts.distinct().count() > 1) {
             found.add("This machine will have the keys of all replicas, so an intruder here would control the cluster."
                     + " Run 'pbft key generate' on each replica's machine, and pass the results with --public-key.");
         }
-        planned.replicaAddresses()
-                .forEach(
-                        address -> found.addAll(RiskOptions.wildcardRisks(address.getHostString(), address.getPort())));
+        found.addAll(RiskOptions.wildcardRisks(planned.replicaAddresses()));
         return found;
     }
 

@@ -26,7 +26,7 @@ import picocli.CommandLine.Spec;
         },
         footer = {
             "Examples:",
-            "  pbft pack --dir D --strict --id 2   writes replica-2.pack; on the host:",
+            "  pbft pack --dir D --id 2            writes replica-2.pack; on the host:",
             "  pbft replica --dir /var/lib/pbft --pack replica-2.pack"
         })
 public final class PackCommand implements Callable<Integer> {

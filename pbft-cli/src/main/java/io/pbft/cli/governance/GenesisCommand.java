@@ -157,7 +157,7 @@ public final class GenesisCommand extends CommandGroup {
                 "Sign the genesis with the approval key, and print the approval.",
                 "Works offline. Fails unless the genesis contains this organization's keys and addresses unchanged."
             },
-            footer = {"Example:", "  pbft genesis approve --dir D --strict genesis > acme.approval"})
+            footer = {"Example:", "  pbft genesis approve --dir D genesis > acme.approval"})
     static final class Approve extends ProposalCommand.Approve {
         @Override
         Signable read() {

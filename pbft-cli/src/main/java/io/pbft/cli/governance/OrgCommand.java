@@ -81,7 +81,7 @@ public final class OrgCommand extends CommandGroup {
                 "Propose to admit an organization with its replicas.",
                 "The admission takes effect once those replicas have copied the state."
             },
-            footer = {"Example:", "  pbft org admit --dir D --strict erie.org --threshold 4 --propose admit"})
+            footer = {"Example:", "  pbft org admit --dir D erie.org --threshold 4 --propose admit"})
     static final class Admit extends ProposingCommand {
         @Parameters(paramLabel = "DESCRIPTOR", description = "The output of the newcomer's 'pbft org create'.")
         private Path file;
@@ -105,7 +105,7 @@ public final class OrgCommand extends CommandGroup {
             },
             footer = {
                 "Examples:",
-                "  pbft org expel --dir D --strict delta --threshold 3 --propose expel.proposal",
+                "  pbft org expel --dir D delta --threshold 3 --propose expel.proposal",
                 "  pbft org expel --dir D --accept-risks delta --threshold 2 \\",
                 "      --host a2.example --port 7000 --public-key KEY --propose expel.proposal"
             })
@@ -179,7 +179,7 @@ public final class OrgCommand extends CommandGroup {
                 "Services see a readmitted member west as west.2. With the identity west, it takes over all assets,"
                         + " rights and obligations that they record for the earlier member. Needs feature level 4."
             },
-            footer = {"Example:", "  pbft org restore-identity --dir D --strict west --propose restore.proposal"})
+            footer = {"Example:", "  pbft org restore-identity --dir D west --propose restore.proposal"})
     static final class RestoreIdentity extends ProposingCommand {
         @Parameters(paramLabel = "IDENTITY", description = "The earlier identity, such as west or west.2.")
         private String identity;
@@ -193,7 +193,7 @@ public final class OrgCommand extends CommandGroup {
     @Command(
             name = "threshold",
             description = "Propose to change how many organizations must approve a change.",
-            footer = {"Example:", "  pbft org threshold --dir D --strict 4 --propose threshold.proposal"})
+            footer = {"Example:", "  pbft org threshold --dir D 4 --propose threshold.proposal"})
     static final class Threshold extends ProposingCommand {
         @Parameters(paramLabel = "N", description = THRESHOLD_HELP)
         private int threshold;

@@ -165,7 +165,7 @@ public final class ProposalCommand extends CommandGroup {
                 "Works offline, and repeats the description on standard error. Read it first with 'pbft"
                         + " proposal show', because an approval cannot be withdrawn."
             },
-            footer = {"Example:", "  pbft proposal approve --dir D --strict change.proposal > acme.approval"})
+            footer = {"Example:", "  pbft proposal approve --dir D change.proposal > acme.approval"})
     static class Approve extends SigningCommand {
         @Mixin
         private ApprovalKeyOptions key;
@@ -197,7 +197,7 @@ public final class ProposalCommand extends CommandGroup {
                 "Write the bytes that an external signer, such as a hardware module, must sign with plain Ed25519.",
                 "Works offline, and prints the description. Continue with 'pbft proposal attach'."
             },
-            footer = {"Example:", "  pbft proposal payload --dir D --strict change.proposal change.payload"})
+            footer = {"Example:", "  pbft proposal payload --dir D change.proposal change.payload"})
     static final class Payload extends SigningCommand {
         @Parameters(index = "1", paramLabel = "PAYLOAD", description = "The new file for the bytes.")
         private Path payloadFile;
@@ -214,7 +214,7 @@ public final class ProposalCommand extends CommandGroup {
     @Command(
             name = "attach",
             description = "Verify an external signer's signature, and print the approval or the signed descriptor.",
-            footer = {"Example:", "  pbft proposal attach --dir D --strict change change.sig > acme.approval"})
+            footer = {"Example:", "  pbft proposal attach --dir D change change.sig > acme.approval"})
     static final class Attach extends SigningCommand {
         @Parameters(
                 index = "1",
@@ -238,7 +238,7 @@ public final class ProposalCommand extends CommandGroup {
                 "Submit a proposal with its approvals. Any organization may do this.",
                 "Waits until the change is active, unless it adds replicas. Prints the IDs of new clients."
             },
-            footer = {"Example:", "  pbft proposal submit --dir D --strict change.proposal *.approval"})
+            footer = {"Example:", "  pbft proposal submit --dir D change.proposal *.approval"})
     static final class Submit implements Callable<Integer> {
         @Spec
         private CommandSpec spec;

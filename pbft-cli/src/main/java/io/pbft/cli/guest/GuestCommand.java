@@ -14,7 +14,7 @@ import picocli.CommandLine.Command;
             "Examples:",
             "  pbft guest image valkey-server --output valkey.tar",
             "  pbft guest start --dir D cache --image valkey.tar -- /usr/bin/valkey-server",
-            "  pbft guest forward --dir D --strict cache 6379"
+            "  pbft guest forward --dir D cache 6379"
         },
         subcommands = {
             GuestImageCommand.class,

@@ -29,8 +29,8 @@ import picocli.CommandLine.Parameters;
         },
         footer = {
             "Examples:",
-            "  pbft guest forward --dir D --strict cache 6379",
-            "  pbft guest forward --dir D --strict web 80 --listen 127.0.0.1:8080"
+            "  pbft guest forward --dir D cache 6379",
+            "  pbft guest forward --dir D web 80 --listen 127.0.0.1:8080"
         })
 public final class GuestForwardCommand extends GuestClientCommand {
     @Parameters(index = "0", paramLabel = "NAME", description = "The guest's name.")

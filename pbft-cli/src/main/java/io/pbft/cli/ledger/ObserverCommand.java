@@ -43,9 +43,9 @@ import picocli.CommandLine.Option;
         },
         footer = {
             "Examples:",
-            "  pbft observer --data observer --strict --genesis genesis.json \\",
+            "  pbft observer --data observer --genesis genesis.json \\",
             "      --client 5 --key my-cluster/client-5/key.pem",
-            "  pbft observer --data mirror --strict --genesis genesis.json \\",
+            "  pbft observer --data mirror --genesis genesis.json \\",
             "      --from http://127.0.0.1:8080 --http 127.0.0.1:8081"
         })
 public final class ObserverCommand implements Callable<Integer> {

@@ -8,8 +8,8 @@ import java.io.PrintWriter;
 import java.util.List;
 
 /**
- * Prints the verdicts and doubts before a reconfiguration. They never stop it, not even with {@code --strict}, because a faulty
- * replica could otherwise prevent its own removal.
+ * Prints the verdicts and doubts before a reconfiguration. They never stop it, because a faulty replica
+ * could otherwise prevent its own removal.
  */
 public final class MarginWarning {
     private MarginWarning() {}

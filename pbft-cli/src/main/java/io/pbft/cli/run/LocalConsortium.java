@@ -140,11 +140,11 @@ record LocalConsortium(Path path) {
                 To call a service as each organization:
                 %2$sTo activate the next version, NEXT.jar:
                   cp NEXT.jar %1$s/jars
-                  pbft service activate --strict --dir %1$s/%3$s NEXT.jar --propose NEXT.proposal
+                  pbft service activate --dir %1$s/%3$s NEXT.jar --propose NEXT.proposal
                   for org in %4$s; do pbft config --dir %1$s/$org; done > /dev/null
-                  for org in %4$s; do pbft proposal approve --strict --dir %1$s/$org NEXT.proposal; done \
+                  for org in %4$s; do pbft proposal approve --dir %1$s/$org NEXT.proposal; done \
                 > NEXT.approvals
-                  pbft proposal submit --strict --dir %1$s/%3$s NEXT.proposal NEXT.approvals\
+                  pbft proposal submit --dir %1$s/%3$s NEXT.proposal NEXT.approvals\
                 """.formatted(root, calls, names.get(0), String.join(" ", names));
     }
 }

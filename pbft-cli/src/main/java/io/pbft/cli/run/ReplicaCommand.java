@@ -169,7 +169,7 @@ public final class ReplicaCommand implements Callable<Integer> {
             risks.confirmStart("With --rejoin in a service definition, every restart counts as a lost disk, and a"
                     + " restart of more than f replicas stops the cluster. Pass --rejoin once, without --supervised.");
         }
-        // This is not a refusal, because the packaged unit passes --strict to replicas that were configured earlier.
+        // This is not a refusal, because the container manifests need a public address for their health checks.
         adminAddress
                 .map(text -> HostPort.parse("--admin", text, 0))
                 .flatMap(address -> RiskOptions.listeningRisk(address, "read the cluster's status and metrics"))
@@ -252,7 +252,7 @@ public final class ReplicaCommand implements Callable<Integer> {
     private int unpack(Path file, ClusterDirectory directory) throws IOException {
         int id = ReplicaPack.unpackIfAbsent(file, directory, chosenId, guard -> {
             if (!rejoin) {
-                // The packaged unit passes --strict, and must still allow a late first start.
+                // This is only a note, because a healthy replica may start later than its peers.
                 guard.checkFirstStart(LOG::warn);
             }
         });

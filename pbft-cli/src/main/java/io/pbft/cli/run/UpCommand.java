@@ -8,6 +8,7 @@ import io.pbft.cli.service.ServiceOptions;
 import io.pbft.cli.support.CommandRunner;
 import io.pbft.cli.support.ShutdownSignal;
 import io.pbft.client.admin.AdminClient;
+import io.pbft.protocol.BuiltInService;
 import io.pbft.protocol.ClusterConfig;
 import io.pbft.protocol.Limits;
 import io.pbft.protocol.Quorum;
@@ -264,7 +265,9 @@ public final class UpCommand implements Callable<Integer> {
     }
 
     private ClusterConfig createCluster(ClusterDirectory directory, ClusterDirectory.Layout layout) {
-        ClusterConfig created = directory.create(layout.withLedger(ledger), config -> markFirstStart(directory));
+        ClusterConfig created = directory.create(
+                layout.withLedger(ledger).withDisabledServices(Set.of(BuiltInService.GUEST)),
+                config -> markFirstStart(directory));
         printMessage(
                 "created a cluster of " + InitCommand.describeQuorum(created.quorum()) + " in " + directory.path());
         return created;

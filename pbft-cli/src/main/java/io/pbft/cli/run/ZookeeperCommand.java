@@ -33,8 +33,8 @@ import picocli.CommandLine.Spec;
         },
         footer = {
             "Examples:",
-            "  pbft zookeeper --dir my-cluster --strict",
-            "  pbft zookeeper --dir my-cluster --strict --client 3 --listen 127.0.0.1:2182",
+            "  pbft zookeeper --dir my-cluster",
+            "  pbft zookeeper --dir my-cluster --client 3 --listen 127.0.0.1:2182",
             "",
             "Then: zkCli.sh -server 127.0.0.1:2181"
         })

@@ -15,13 +15,13 @@ import picocli.CommandLine.Option;
 import picocli.CommandLine.Spec;
 
 /**
- * Decides whether a command continues although it could lose data, stop the cluster or widen access. Without a terminal
- * the default is only a warning, because scripts for earlier releases must keep working. A message that never stops a
- * command is a note. {@code RiskGuardsTest} limits the classes that may print a warning.
+ * Stops a command that could lose data, stop the cluster or widen access, unless the user accepts that risk on a terminal or
+ * with {@code --accept-risks}. A message that never stops a command is a note. {@code RiskGuardsTest} limits the classes that
+ * may print a warning.
  */
 public final class RiskOptions {
-    private static final String REFUSAL =
-            "stopped because of the warning above. Nothing was changed. Remove its cause, or add --accept-risks";
+    private static final String REMEDY = "Remove its cause, or add --accept-risks";
+    private static final String REFUSAL = "stopped because of the warning above. Nothing was changed. " + REMEDY;
 
     @Spec(Spec.Target.MIXEE)
     private CommandSpec spec;
@@ -29,39 +29,40 @@ public final class RiskOptions {
     @Option(
             names = "--strict",
             fallbackValue = EnvironmentDefaults.FLAG_VALUE,
-            description = "Fail if the command finds a risk to data, availability or access control (default:"
-                    + " warn, and ask on a terminal).")
+            description = "Refuse a risk without asking, even on a terminal.")
     private boolean strict;
 
-    @Option(names = "--accept-risks", description = "Continue after such a warning, even with --strict.")
+    @Option(
+            names = "--accept-risks",
+            description = "Continue despite a risk to data, availability or access control (default: ask on a"
+                    + " terminal, and otherwise refuse).")
     private boolean accepted;
 
     /**
      * Prints each risk as a warning, and returns if the command may continue. Call this before changing anything.
      *
      * @param risks complete sentences that state the consequence and how to avoid it
-     * @throws CliException with {@code --strict}, or if the user declines
+     * @throws CliException unless the user accepts the risks
      */
     public void confirm(List<String> risks) {
         print(risks);
-        if (!risks.isEmpty() && !accepted && (strict || (mayAsk() && !isConfirmedByUser()))) {
+        if (!risks.isEmpty() && !accepted && !(mayAsk() && isConfirmedByUser())) {
             throw CliException.failed(REFUSAL);
         }
     }
 
     /** Works like {@link #confirm} without a prompt, for a command that has already printed its output. */
     public void confirmOutput(List<String> risks) {
-        if (strict) {
-            confirm(risks);
-        } else {
-            print(risks);
+        print(risks);
+        if (!risks.isEmpty() && !accepted) {
+            throw CliException.failed("do not rely on the output, because of the warning above. " + REMEDY);
         }
     }
 
-    /** Warns without a prompt, because a server may be unattended. A refusal exits with 2, so systemd does not retry. */
+    /** Refuses without a prompt, because a server may be unattended. It exits with 2, so systemd does not retry. */
     public void confirmStart(String risk) {
         print(List.of(risk));
-        if (strict && !accepted) {
+        if (!accepted) {
             throw CliException.usage(REFUSAL);
         }
     }
@@ -72,9 +73,9 @@ public final class RiskOptions {
         err.flush();
     }
 
-    /** Works like {@link #confirm}, but repeats the risks of a printed review only if they can stop the command. */
+    /** Works like {@link #confirm}, but repeats the risks of a printed review only if they are not yet accepted. */
     public void confirmReviewed(List<String> risks) {
-        if (!risks.isEmpty() && !accepted && (strict || mayAsk())) {
+        if (!risks.isEmpty() && !accepted) {
             spec.commandLine().getErr().println("\nThese warnings of the review need a decision:");
             confirm(risks);
         }
@@ -103,9 +104,17 @@ public final class RiskOptions {
                 : List.of();
     }
 
+    /** Describes each wildcard among the addresses of a new cluster. */
+    public static List<String> wildcardRisks(List<InetSocketAddress> replicas) {
+        return replicas.stream()
+                .flatMap(address -> wildcardRisks(address.getHostString(), address.getPort()).stream())
+                .toList();
+    }
+
     /** A caller that captures the command's output would also hide the question from the user. */
     private boolean mayAsk() {
-        return spec.commandLine().getOut() instanceof StandardOutput
+        return !strict
+                && spec.commandLine().getOut() instanceof StandardOutput
                 && TerminalText.isInteractive()
                 && !spec.commandLine().getParseResult().hasMatchedOption("--json")
                 && !spec.commandLine().getParseResult().matchedOptionValue("--dry-run", false);

@@ -77,13 +77,14 @@ class EmbeddedBackupTest {
         ClusterFixture.run("backup", "--dir", dir, "--id", 0, temp.resolve("first"));
         write("late");
         replicas.stopAll();
-        ClusterFixture.run("backup", "--dir", dir, "--id", 0, backup);
+        ClusterFixture.run("backup", "--accept-risks", "--dir", dir, "--id", 0, backup);
 
-        CommandRun export = CommandRun.of("export", "--dir", dir, "--backup", backup);
+        CommandRun export = CommandRun.of("export", "--accept-risks", "--dir", dir, "--backup", backup);
         assertThat(export.exit()).as(export.err()).isZero();
         assertThat(export.out()).contains("early").doesNotContain("late");
         assertThat(export.err()).contains("is left out, with operations", "were embedded");
-        JsonNode restored = Json.parse(ClusterFixture.run("restore", "--dir", temp.resolve("new"), "--json", backup));
+        JsonNode restored = Json.parse(
+                ClusterFixture.run("restore", "--accept-risks", "--dir", temp.resolve("new"), "--json", backup));
         assertThat(restored.required("omitted")).isNotEmpty();
 
         Path jars = Files.createDirectory(temp.resolve("jars"));
@@ -98,7 +99,7 @@ class EmbeddedBackupTest {
         CommandRun run = backUpThroughProxy(response -> response.remove("horizon"));
 
         assertThat(Json.parse(run.out()).required("upToDate").asBoolean()).isFalse();
-        assertThat(ClusterFixture.run("export", "--dir", dir, "--backup", backup))
+        assertThat(ClusterFixture.run("export", "--accept-risks", "--dir", dir, "--backup", backup))
                 .contains("early");
     }
 
@@ -141,7 +142,7 @@ class EmbeddedBackupTest {
             Files.writeString(
                     addressFile,
                     Json.object().put("pid", real.pid()).put("port", port).toString());
-            CommandRun run = CommandRun.of("backup", "--dir", dir, "--id", 0, "--json", backup);
+            CommandRun run = CommandRun.of("backup", "--accept-risks", "--dir", dir, "--id", 0, "--json", backup);
             assertThat(run.exit()).as(run.err()).isZero();
             return run;
         } finally {

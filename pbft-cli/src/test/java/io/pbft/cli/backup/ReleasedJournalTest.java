@@ -35,9 +35,9 @@ class ReleasedJournalTest {
         Path dir = replica.getParent();
         Path backup = temp.resolve("last.backup");
 
-        assertThat(ClusterFixture.run("backup", "--dir", dir, "--id", 0, backup))
+        assertThat(ClusterFixture.run("backup", "--accept-risks", "--dir", dir, "--id", 0, backup))
                 .contains("Its journal adds");
-        List<Object> export = new ArrayList<>(List.of("export", "--dir", dir, "--backup", backup));
+        List<Object> export = new ArrayList<>(List.of("export", "--accept-risks", "--dir", dir, "--backup", backup));
         for (Path jars : List.of(temp.resolve("jars"), replica.resolve("kept-jars"))) {
             if (Files.exists(jars)) {
                 export.add("--replay-service=" + jars);

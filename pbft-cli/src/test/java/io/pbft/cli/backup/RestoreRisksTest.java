@@ -49,31 +49,32 @@ class RestoreRisksTest {
             run("client", "add", "--dir", old, "--name", "shop", "--prefix", "shop/");
             run("client", "add", "--dir", old, "--name", "former");
             run("client", "revoke", "--dir", old, 2);
-            run("backup", "--strict", "--dir", old, "--id", 3, old.resolve("live"));
+            run("backup", "--dir", old, "--id", 3, old.resolve("live"));
             lost.stop(3);
             run("put", "--dir", old, "late", "acknowledged");
         }
         for (int id = 0; id < 4; id++) {
-            run("backup", "--dir", old, "--id", id, old.resolve("stopped-" + id));
+            run("backup", "--accept-risks", "--dir", old, "--id", id, old.resolve("stopped-" + id));
         }
     }
 
     @Test
-    void strictExportOfOneStoppedReplicaFails() {
-        assertRefused(
-                CommandRun.of("export", "--strict", "--dir", old, "--backup", old.resolve("stopped-3")),
-                "journals of 1 ");
+    void exportOfOneStoppedReplicaFails() {
+        assertRefused(CommandRun.of("export", "--dir", old, "--backup", old.resolve("stopped-3")), "journals of 1 ");
     }
 
     @Test
-    void strictBackupOfAStoppedReplicaWritesNothing() {
-        assertRefused(CommandRun.of("backup", "--strict", "--dir", old, restored.resolve("stale")), "may lack");
-        assertRefused(CommandRun.of("backup", "--strict", "--dir", old, "-"), "may lack");
+    void backupOfAStoppedReplicaWritesNothing() {
+        assertRefused(CommandRun.of("backup", "--dir", old, restored.resolve("stale")), "may lack");
+        assertRefused(CommandRun.of("backup", "--dir", old, "-"), "may lack");
     }
 
     @Test
-    void restoreWithoutOptionsWarnsAndSucceeds() {
-        CommandRun restore = CommandRun.of("restore", "--dir", restored, old.resolve("stopped-3"));
+    void staleBackupIsRestoredOnlyIfItsRisksAreAccepted() {
+        Path stale = old.resolve("stopped-3");
+        assertRefused(CommandRun.of("restore", "--keep-clients", config(), "--dir", restored, stale), "journals of 1 ");
+
+        CommandRun restore = CommandRun.of("restore", "--accept-risks", "--dir", restored, stale);
 
         assertThat(restore.exit()).isZero();
         assertThat(restore.err()).contains("every acknowledged write", "could be forged", "--keep-clients");
@@ -83,7 +84,7 @@ class RestoreRisksTest {
     void copiesAndRejoiningReplicasDoNotCountTowardsTheQuorum() throws IOException {
         Files.copy(old.resolve("stopped-3"), old.resolve("copy"));
         new RejoinMarker(ReplicaFolder.of(old, 2)).set();
-        run("backup", "--dir", old, "--id", 2, old.resolve("rejoining"));
+        run("backup", "--accept-risks", "--dir", old, "--id", 2, old.resolve("rejoining"));
 
         assertRefused(restore("stopped-3"), "journals of 1 ");
         assertRefused(restore("stopped-3", "copy", "live"), "journals of 1 ");
@@ -91,16 +92,13 @@ class RestoreRisksTest {
     }
 
     @Test
-    void strictRestoreNeedsTrustedKeysAndTheOldClients() {
+    void restoreNeedsTrustedKeysAndTheOldClients() {
         Path backup = old.resolve("live");
 
-        assertRefused(CommandRun.of("restore", "--strict", "--dir", restored, "--keep-clients", backup), "forged");
+        assertRefused(CommandRun.of("restore", "--dir", restored, "--keep-clients", backup), "forged");
+        assertRefused(CommandRun.of("restore", "--dir", restored, config(), "--clients=3", backup), "--keep-clients");
         assertRefused(
-                CommandRun.of("restore", "--strict", "--dir", restored, config(), "--clients=3", backup),
-                "--keep-clients");
-        assertRefused(
-                CommandRun.of(
-                        "restore", "--strict", "--dir", restored, config(), "--keep-clients", "--host=0.0.0.0", backup),
+                CommandRun.of("restore", "--dir", restored, config(), "--keep-clients", "--host=0.0.0.0", backup),
                 "is a wildcard");
         assertThat(restore("live").exit()).isZero();
     }
@@ -146,9 +144,9 @@ class RestoreRisksTest {
 
         String config = "--config=" + dir.resolve("cluster.json");
         assertRefused(
-                CommandRun.of("restore", "--strict", "--keep-clients", config, "--dir", restored, dir.resolve("4")),
+                CommandRun.of("restore", "--keep-clients", config, "--dir", restored, dir.resolve("4")),
                 "before 0.7.0");
-        run("restore", "--strict", "--keep-clients", config, "--dir", restored, dir.resolve("5"));
+        run("restore", "--keep-clients", config, "--dir", restored, dir.resolve("5"));
     }
 
     private void assertRefused(CommandRun command, String warning) {
@@ -164,7 +162,7 @@ class RestoreRisksTest {
                         .required("seq")
                         .asLong()))
                 .toList();
-        List<Object> words = new ArrayList<>(List.of("restore", "--strict", "--keep-clients", config()));
+        List<Object> words = new ArrayList<>(List.of("restore", "--keep-clients", config()));
         words.addAll(List.of("--dir", restored, "--base-port", ClusterFixture.reserveFourPorts(), backups.get(0)));
         backups.stream().skip(1).forEach(other -> words.add("--other-backup=" + other));
         return CommandRun.of(words.toArray());

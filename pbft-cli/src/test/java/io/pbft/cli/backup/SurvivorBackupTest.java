@@ -261,7 +261,8 @@ class SurvivorBackupTest {
         assertThat(ClusterFixture.run("verify", "--config", earlier, temp.resolve("last")))
                 .contains("is valid");
         Path restored = temp.resolve("restored");
-        CommandRun restore = CommandRun.of("restore", "--dir", restored, "--replay-service", jar, temp.resolve("last"));
+        CommandRun restore = CommandRun.of(
+                "restore", "--accept-risks", "--dir", restored, "--replay-service", jar, temp.resolve("last"));
         assertThat(restore.exit()).isZero();
         assertThat(restore.err()).contains("replica IDs: [3]");
         dir = restored;
@@ -297,11 +298,13 @@ class SurvivorBackupTest {
     }
 
     private JsonNode backUp(int id, String name) {
-        return Json.parse(ClusterFixture.run("backup", "--dir", dir, "--id", id, "--json", temp.resolve(name)));
+        return Json.parse(
+                ClusterFixture.run("backup", "--accept-risks", "--dir", dir, "--id", id, "--json", temp.resolve(name)));
     }
 
     private CommandRun export(String name, Object... options) {
-        List<Object> words = new ArrayList<>(List.of("export", "--dir", dir, "--backup", temp.resolve(name)));
+        List<Object> words =
+                new ArrayList<>(List.of("export", "--accept-risks", "--dir", dir, "--backup", temp.resolve(name)));
         words.addAll(List.of(options));
         return CommandRun.of(words.toArray());
     }
