@@ -58,7 +58,7 @@
 
   <properties>
     <!-- The version of every module and package. -->
-    <revision>0.9.0</revision>
+    <revision>0.10.0-SNAPSHOT</revision>
     <maven.compiler.release>17</maven.compiler.release>
     <!-- The profile "main-only" overrides this. -->
     <test.compile.phase>test-compile</test.compile.phase>

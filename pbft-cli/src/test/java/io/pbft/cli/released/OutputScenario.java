@@ -17,7 +17,9 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.Arrays;
+import java.util.LinkedHashMap;
 import java.util.List;
+import java.util.Map;
 import java.util.Set;
 import java.util.TreeSet;
 import java.util.concurrent.TimeUnit;
@@ -25,8 +27,9 @@ import java.util.concurrent.locks.LockSupport;
 import java.util.stream.Stream;
 
 /**
- * Runs the steps of an {@code output-RELEASE.txt} file against four replicas in this process. In such a file, a line that starts
- * with {@code $} is a step, and the lines below it are the {@link OutputFacts} that the release produced.
+ * Runs a scenario of the {@code output-RELEASE.txt} file against four replicas in this process. In that file, {@code ## NAME}
+ * starts a scenario, a line that starts with {@code $} is a step, and the lines below it are the {@link OutputFacts} that the
+ * release produced.
  *
  * <p>A step is one of the following:
  *
@@ -67,21 +70,35 @@ final class OutputScenario implements AutoCloseable {
     public static void main(String[] args) throws IOException, InterruptedException {
         Path file = Path.of(args[0]);
         List<String> lines = new ArrayList<>();
-        try (OutputScenario scenario = new OutputScenario(Path.of(args[1]))) {
-            for (Step step : parse(Files.readString(file))) {
-                lines.add("$ " + step.command());
-                lines.addAll(scenario.run(step.command()));
+        for (Map.Entry<String, List<Step>> named :
+                parse(Files.readAllLines(file)).entrySet()) {
+            lines.add("## " + named.getKey());
+            try (OutputScenario scenario =
+                    new OutputScenario(Files.createDirectory(Path.of(args[1], named.getKey())))) {
+                for (Step step : named.getValue()) {
+                    lines.add("$ " + step.command());
+                    lines.addAll(scenario.run(step.command()));
+                }
             }
         }
         Files.write(file, lines);
     }
 
-    static List<Step> parse(String text) {
-        return Arrays.stream(text.split("(?m)^\\$ "))
-                .skip(1)
-                .map(section -> section.lines().toList())
-                .map(lines -> new Step(lines.get(0), lines.subList(1, lines.size())))
-                .toList();
+    /** Returns the steps of each scenario by its name. */
+    static Map<String, List<Step>> parse(List<String> lines) {
+        Map<String, List<Step>> scenarios = new LinkedHashMap<>();
+        List<Step> steps = new ArrayList<>();
+        for (String line : lines) {
+            if (line.startsWith("## ")) {
+                steps = new ArrayList<>();
+                scenarios.put(line.substring("## ".length()), steps);
+            } else if (line.startsWith("$ ")) {
+                steps.add(new Step(line.substring("$ ".length()), new ArrayList<>()));
+            } else {
+                steps.get(steps.size() - 1).facts().add(line);
+            }
+        }
+        return scenarios;
     }
 
     Set<String> run(String step) throws IOException, InterruptedException {

@@ -17,6 +17,8 @@ import java.util.zip.ZipInputStream;
 
 /** Reads the files in {@code tools/compatibility/releases}, which earlier releases have written. */
 public final class ReleasedArchive {
+    static final Path DIRECTORY = Path.of("../tools/compatibility/releases");
+
     private ReleasedArchive() {}
 
     /** Returns the versions of all earlier releases, oldest first. */
@@ -28,7 +30,7 @@ public final class ReleasedArchive {
     }
 
     public static InputStream open(String name) throws IOException {
-        return new BufferedInputStream(Files.newInputStream(Path.of("../tools/compatibility/releases", name)));
+        return new BufferedInputStream(Files.newInputStream(Path.of(DIRECTORY.toString(), name)));
     }
 
     public static void unpack(String name, Path target) throws IOException {

@@ -7,25 +7,32 @@ import io.pbft.cli.Main;
 import io.pbft.simulator.CampaignOptions;
 import io.pbft.simulator.SimOptions;
 import java.io.IOException;
-import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
+import java.nio.file.Path;
 import java.util.List;
+import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
-import org.junit.jupiter.params.provider.MethodSource;
+import org.junit.jupiter.params.provider.EnumSource;
 import picocli.CommandLine.ParseResult;
 
-/** Checks that every command, option and value syntax of each release is still accepted. */
+/** Checks that every command, option and value syntax of the previous release is still accepted. */
 class ReleasedCommandsTest {
     @ParameterizedTest
-    @MethodSource("io.pbft.cli.released.ReleasedArchive#releases")
-    void releasedCommandLinesStillParse(String release) throws IOException {
-        List<String> lines;
-        try (var released = ReleasedArchive.open("commands-" + release + ".txt")) {
-            assertThat(released).isNotNull();
-            lines = new String(released.readAllBytes(), StandardCharsets.UTF_8)
-                    .lines()
-                    .toList();
-        }
-        assertThat(lines).hasSizeGreaterThan(30);
+    @EnumSource
+    void changelogAnnouncesEveryBreak(ScriptRecord record) throws IOException {
+        String newestSection = Files.readString(Path.of("../CHANGELOG.md"))
+                .split("(?m)^## ", -1)[1]
+                .replaceAll("\\s+", " ");
+        assertThat(record.announcements())
+                .filteredOn(phrase -> !newestSection.contains(phrase))
+                .as("the phrases that the newest section of the changelog lacks")
+                .isEmpty();
+    }
+
+    @Test
+    void releasedCommandLinesStillParse() throws IOException {
+        List<String> lines = ScriptRecord.COMMANDS.lines();
+        assertThat(lines).hasSizeGreaterThan(300);
         assertThat(lines).allSatisfy(line -> assertThatCode(() -> parse(line)).doesNotThrowAnyException());
     }
 

@@ -3,28 +3,32 @@ package io.pbft.cli.released;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import java.io.IOException;
-import java.io.InputStream;
-import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Set;
+import java.util.stream.Stream;
+import org.junit.jupiter.api.Named;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.MethodSource;
 
-/** Checks that the exit codes, JSON fields, HTTP routes and metrics recorded from each release are still produced. */
+/** Checks that the exit codes, JSON fields, HTTP routes and metrics of the previous release are still produced. */
 class ReleasedOutputTest {
+    /** Returns all scenarios, or only the one that the system property {@code scenario} names. */
+    static Stream<Named<List<OutputScenario.Step>>> scenarios() throws IOException {
+        return OutputScenario.parse(ScriptRecord.OUTPUT.lines()).entrySet().stream()
+                .filter(scenario -> scenario.getKey().equals(System.getProperty("scenario", scenario.getKey())))
+                .map(scenario -> Named.of(scenario.getKey(), scenario.getValue()));
+    }
+
     @ParameterizedTest
-    @MethodSource("io.pbft.cli.released.ReleasedArchive#releases")
+    @MethodSource("scenarios")
     @Tag("slow")
-    void outputContainsEverythingThatTheReleaseProduced(String release, @TempDir Path temp) throws Exception {
-        List<OutputScenario.Step> steps;
-        try (InputStream in = ReleasedArchive.open("output-" + release + ".txt")) {
-            steps = OutputScenario.parse(new String(in.readAllBytes(), StandardCharsets.UTF_8));
-        }
+    void outputContainsEverythingThatTheReleaseProduced(List<OutputScenario.Step> steps, @TempDir Path temp)
+            throws Exception {
         assertThat(steps).flatMap(OutputScenario.Step::facts).hasSizeGreaterThan(200);
         List<String> missing = new ArrayList<>();
         try (OutputScenario scenario = new OutputScenario(temp)) {

@@ -25,7 +25,10 @@ import io.pbft.replica.server.ReplicaFolder;
 import io.pbft.replica.service.JarStore;
 import io.pbft.replica.service.PinnedJar;
 import io.pbft.replica.service.Services;
+import io.pbft.replica.service.TypedService;
+import java.io.File;
 import java.io.IOException;
+import java.io.InputStream;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -46,14 +49,15 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
+import org.objectweb.asm.ClassReader;
+import org.objectweb.asm.ClassWriter;
+import org.objectweb.asm.tree.ClassNode;
 
 /** Compiles the versions that the guide to changing a service shows, and activates them on real replicas. */
 @Tag("slow")
 @Timeout(180)
 class ChangeServiceGuideTest {
     private static final Path GUIDE = Path.of("../docs/how-to/change-a-service.md");
-    private static final String RELEASED =
-            "../tools/compatibility/src/test/resources/io/pbft/compatibility/api-0.6.0.jar";
     private static final String CURRENT = System.getProperty("java.class.path");
     private static final String IMPORTS = "import io.pbft.protocol.service.*; import io.pbft.replica.service.*;"
             + " import io.pbft.replica.table.*; import java.time.*;";
@@ -68,6 +72,9 @@ class ChangeServiceGuideTest {
 
     @TempDir
     private Path jars;
+
+    @TempDir
+    private Path olderApi;
 
     record Hold(String id, long amount, Instant until) implements Command<Escrow> {}
 
@@ -98,7 +105,7 @@ class ChangeServiceGuideTest {
     void serviceOfRelease060KeepsItsDataThroughFourVersions() throws IOException {
         createClusterAtLevel4();
         start();
-        Path first = build(1, sources.get(0), RELEASED);
+        Path first = build(1, sources.get(0), classPathWithoutOnMigration());
         run("service", "activate", "--dir", dir, first);
         try (PbftClient client = PbftClient.connect(ClientConfig.fromDirectory(dir, 0))) {
             TypedClient escrows = new TypedClient(client, "escrows");
@@ -187,10 +194,25 @@ class ChangeServiceGuideTest {
                     public void migrate(io.pbft.checkpoint.State state) {}
                 }
                 """;
-        PinnedJar released = PinnedJar.read(build(2, source, RELEASED));
+        PinnedJar released = PinnedJar.read(build(2, source, classPathWithoutOnMigration()));
         assertThat(released.hasUnversionedMigration()).isTrue();
         assertThat(released.firstUseOfNewApi(NewApi.LEVEL_5)).isEmpty();
         assertThat(released.newProvider().name()).isEqualTo("escrows");
+    }
+
+    /** Returns a class path whose {@code TypedService} lacks {@code onMigration}, as that of release 0.6.0 does. */
+    private String classPathWithoutOnMigration() throws IOException {
+        ClassNode type = new ClassNode();
+        try (InputStream in = TypedService.class.getResourceAsStream("TypedService.class")) {
+            new ClassReader(in).accept(type, ClassReader.SKIP_CODE);
+        }
+        type.methods.removeIf(method -> method.name.equals("onMigration"));
+        ClassWriter writer = new ClassWriter(0);
+        type.accept(writer);
+        Path file = olderApi.resolve(type.name + ".class");
+        Files.createDirectories(file.getParent());
+        Files.write(file, writer.toByteArray());
+        return olderApi + File.pathSeparator + CURRENT;
     }
 
     private void assertRefused(int version, String source, String reason) throws IOException {

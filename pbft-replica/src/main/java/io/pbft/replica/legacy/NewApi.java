@@ -47,7 +47,7 @@ public final class NewApi {
 
     private final int level;
 
-    /** Types as "owner" and members as "owner.name descriptor". NewApiTest generates the files. */
+    /** Types as "owner" and members as "owner.name descriptor". The file of a released level must not change. */
     private final Set<String> names;
 
     private NewApi(int level, String file) {

@@ -10,7 +10,8 @@ public enum Release {
     V0_6(4),
     V0_7(5),
     V0_8(6),
-    V0_9(6);
+    V0_9(6),
+    V0_10(6);
 
     /** The release of this build. */
     public static final Release CURRENT = values()[values().length - 1];

@@ -18,16 +18,16 @@ class ReleaseListsTest {
     private final Map<String, String> files = Repository.open().files();
 
     @Test
-    void stagesUpgradeFromAndCompareWithTheLatestRelease() {
+    void stagesUpgradeFromAndCompareWithThePreviousRelease() {
         Release previous = Collections.max(EnumSet.complementOf(EnumSet.of(Release.CURRENT)));
-        String latest = Pattern.quote(previous.name().substring(1).replace('_', '.') + ".0");
-        Matcher commit =
-                Pattern.compile(latest + "\", \"([0-9a-f]+)\"").matcher(files.get(TRIAL + "RollingUpgrade.java"));
-        assertThat(commit.find()).as("RollingUpgrade has the latest release").isTrue();
+        String version = previous.name().substring(1).replace('_', '.') + ".0";
+        String trial = files.get(TRIAL + "RollingUpgrade.java");
+        assertThat(trial).contains("RELEASE = \"" + version + "\";", "RELEASED_LEVEL = " + previous.generation() + ";");
+        Matcher commit = Pattern.compile("COMMIT = \"([0-9a-f]+)\"").matcher(trial);
+        assertThat(commit.find()).as("RollingUpgrade names the released commit").isTrue();
         assertThat(files.get(".ci/release-stages"))
-                .containsPattern("for release in .*" + latest)
-                .containsPattern("essential=.*upgrade-" + latest)
-                .contains("compare_with_release " + commit.group(1));
+                .contains("stage upgrade-" + version, "compare_with_release " + commit.group(1))
+                .containsPattern("essential=.*upgrade-" + Pattern.quote(version));
     }
 
     @Test

@@ -29,13 +29,15 @@ final class ApiComparison {
 
     /**
      * Returns one line per source or binary incompatibility. Covers all changes to API types, and the removal or hiding
-     * of other types that API signatures mention. A member that has become internal is reported as removed.
+     * of other types that API signatures mention. A member that has become internal is reported as removed, but marks on
+     * the API for jars are ignored, so that japicmp still checks it.
      * Both arguments map entry names to class files.
      *
      * @param before a baseline, as read by {@link ApiRecord}
-     * @param after all current classes
+     * @param classes all current classes
      */
-    static List<String> breaks(Map<String, byte[]> before, Map<String, byte[]> after) throws IOException {
+    static List<String> breaks(Map<String, byte[]> before, Map<String, byte[]> classes) throws IOException {
+        Map<String, byte[]> after = ApiRecord.unmarkApiForJars(classes, before);
         JarArchiveComparatorOptions options = new JarArchiveComparatorOptions();
         options.setNoAnnotations(true);
         options.setClassPathMode(JarArchiveComparatorOptions.ClassPathMode.TWO_SEPARATE_CLASSPATHS);
@@ -48,15 +50,14 @@ final class ApiComparison {
         ApiComparison comparison = new ApiComparison();
         for (JApiClass type : new JarArchiveComparator(options).compare(old, today)) {
             String name = type.getFullyQualifiedName();
-            if (promised.contains(name)) {
+            byte[] current = after.get(ApiRecord.fileOf(name));
+            if (promised.contains(name) && current != null && PublicApi.isInternal(name, after)) {
+                comparison.breaks.add(name + ": MARKED_INTERNAL");
+            } else if (promised.contains(name)) {
                 comparison.look(name, type);
                 if (isClosed(name, before)) {
                     comparison.breaks.removeIf(
                             line -> line.matches(Pattern.quote(name) + "\\.\\w+\\(.*: METHOD_ADDED_TO_INTERFACE"));
-                }
-                byte[] current = after.get(ApiRecord.fileOf(name));
-                if (current != null && PublicApi.isMarked(PublicApi.parse(current).invisibleAnnotations)) {
-                    comparison.breaks.add(name + ": MARKED_INTERNAL");
                 }
             } else if (mentioned.contains(name)) {
                 type.getCompatibilityChanges().stream()

@@ -7,12 +7,11 @@ import java.io.InputStream;
 import java.net.JarURLConnection;
 import java.net.URISyntaxException;
 import java.net.URL;
-import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.LocalDateTime;
 import java.util.Collections;
-import java.util.List;
+import java.util.EnumSet;
 import java.util.Map;
 import java.util.Set;
 import java.util.TreeMap;
@@ -34,13 +33,16 @@ import org.objectweb.asm.tree.ClassNode;
 /**
  * Reads and writes the API baseline of a release. A baseline is a jar with the API types and the types that their signatures
  * mention, stripped of code and private members. Both javac and japicmp accept it in place of the real jars.
+ *
+ * <p>A stored jar must link for ever. Each baseline therefore inherits the {@linkplain PublicApi#isForJars API for jars} from the
+ * previous baseline, including the types and members that have since been marked as internal.
  */
 final class ApiRecord {
-    /** The releases that have a baseline, oldest first. */
-    static final List<String> RELEASES = Stream.of(Release.values())
-            .filter(release -> release != Release.CURRENT)
-            .map(release -> release.name().substring(1).replace('_', '.') + ".0")
-            .toList();
+    private static final Release PREVIOUS = Collections.max(EnumSet.complementOf(EnumSet.of(Release.CURRENT)));
+
+    /** The baseline of the previous release. */
+    static final Path BASELINE =
+            Path.of("releases", "api-" + PREVIOUS.name().substring(1).replace('_', '.') + ".0.jar");
 
     private static final String ROOT_PACKAGE = "io/pbft/";
 
@@ -51,16 +53,9 @@ final class ApiRecord {
 
     private ApiRecord() {}
 
-    /**
-     * Writes a baseline. The first argument names the output file. The remaining arguments are the release's jars or class
-     * directories; without them, the class path is recorded.
-     */
+    /** Writes the baseline of the class path to the file that the argument names. Run it in {@code tools/compatibility}. */
     public static void main(String[] args) throws IOException {
-        Map<String, byte[]> classes = args.length == 1 ? todaysClasses() : new TreeMap<>();
-        for (int i = 1; i < args.length; i++) {
-            classes.putAll(read(Path.of(args[i])));
-        }
-        Files.write(Path.of(args[0]), jar(signatures(classes, Set.of())));
+        Files.write(Path.of(args[0]), jar(signatures(unmarkApiForJars(todaysClasses(), baseline()), Set.of())));
     }
 
     /**
@@ -96,36 +91,32 @@ final class ApiRecord {
         return classes;
     }
 
-    static Map<String, byte[]> recorded(String release) throws IOException {
-        String name = "api-" + release + ".jar";
-        InputStream in = ApiRecord.class.getResourceAsStream(name);
-        if (in == null) {
-            throw new IOException("The API baseline " + name + " is missing.");
-        }
-        Map<String, byte[]> classes = inJar(in);
-        if (release.matches("0\\.[1-5]\\.0")) {
-            try (InputStream list = ApiRecord.class.getResourceAsStream("internal-before-0.6.0.txt")) {
-                Set<String> internal = Set.copyOf(new String(list.readAllBytes(), StandardCharsets.UTF_8)
-                        .lines()
-                        .toList());
-                classes.replaceAll((file, bytes) -> signature(mark(bytes, internal)));
-            }
-        }
-        return classes;
+    static Map<String, byte[]> baseline() throws IOException {
+        return read(BASELINE);
     }
 
-    /** Adds the mark to the listed types and members, which are named as in {@code internal-before-0.6.0.txt}. */
-    static byte[] mark(byte[] classFile, Set<String> internal) {
-        ClassNode type = PublicApi.parse(classFile);
-        if (internal.contains(type.name)) {
-            type.visitAnnotation(PublicApi.INTERNAL, false);
+    /** Returns the classes without the internal marks on any type or member that a baseline offers to jars. */
+    static Map<String, byte[]> unmarkApiForJars(Map<String, byte[]> classes, Map<String, byte[]> baseline) {
+        Map<String, byte[]> result = new TreeMap<>(classes);
+        for (String type : promised(baseline)) {
+            if (PublicApi.isForJars(type)) {
+                result.computeIfPresent(fileOf(type), (file, bytes) -> unmark(bytes, baseline.get(file)));
+            }
         }
+        return result;
+    }
+
+    private static byte[] unmark(byte[] classFile, byte[] releasedFile) {
+        ClassNode type = PublicApi.parse(classFile);
+        ClassNode released = PublicApi.parse(releasedFile);
+        type.invisibleAnnotations = null;
         type.fields.stream()
-                .filter(field -> internal.contains(type.name + "." + field.name))
-                .forEach(field -> field.visitAnnotation(PublicApi.INTERNAL, false));
+                .filter(field -> released.fields.stream().anyMatch(old -> old.name.equals(field.name)))
+                .forEach(field -> field.invisibleAnnotations = null);
         type.methods.stream()
-                .filter(method -> internal.contains(type.name + "." + method.name + method.desc))
-                .forEach(method -> method.visitAnnotation(PublicApi.INTERNAL, false));
+                .filter(method -> released.methods.stream()
+                        .anyMatch(old -> old.name.equals(method.name) && old.desc.equals(method.desc)))
+                .forEach(method -> method.invisibleAnnotations = null);
         return write(type);
     }
 
@@ -240,7 +231,7 @@ final class ApiRecord {
         return write(type);
     }
 
-    private static byte[] write(ClassNode type) {
+    static byte[] write(ClassNode type) {
         ClassWriter writer = new ClassWriter(0);
         type.accept(writer);
         return writer.toByteArray();

@@ -3,47 +3,50 @@ package io.pbft.compatibility;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.pbft.client.PbftClient;
+import io.pbft.client.ReadMode;
+import io.pbft.client.Reply;
 import io.pbft.client.core.ClientReport;
+import io.pbft.crypto.Bytes;
 import io.pbft.replica.StateMachine;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.TreeSet;
+import java.util.function.Consumer;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import java.util.stream.Stream;
-import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
-import org.junit.jupiter.params.ParameterizedTest;
-import org.junit.jupiter.params.provider.MethodSource;
-import org.junit.jupiter.params.provider.ValueSource;
-import org.objectweb.asm.ClassReader;
-import org.objectweb.asm.ClassVisitor;
-import org.objectweb.asm.ClassWriter;
-import org.objectweb.asm.MethodVisitor;
 import org.objectweb.asm.Opcodes;
+import org.objectweb.asm.tree.ClassNode;
 
-/**
- * Checks that programs written against any release still compile and link. If this test fails, restore the old signature and
- * add the new one alongside it.
- */
+/** Checks that programs written against the previous release still compile and link, and that all stored jars link. */
 class ApiTest {
     private static final Pattern ROW = Pattern.compile("^\\| `(?<package>io\\.pbft[\\w.]*)` \\|");
     private static final Pattern IMPORT =
             Pattern.compile("^import (?:static )?(io\\.pbft\\.[a-z.]+[A-Z]\\w+)", Pattern.MULTILINE);
 
-    static List<String> releases() {
-        return ApiRecord.RELEASES;
+    /** If this test fails, restore the old signature and add the new one alongside it, or announce the break. */
+    @Test
+    void releasedApiChangesOnlyAsAnnounced() throws IOException {
+        assertThat(ApiComparison.breaks(ApiRecord.baseline(), ApiRecord.todaysClasses()))
+                .containsExactlyInAnyOrderElementsOf(announcedBreaks());
     }
 
-    @ParameterizedTest
-    @MethodSource("releases")
-    void releasedApiIsUnchanged(String release) throws IOException {
-        assertThat(ApiComparison.breaks(ApiRecord.recorded(release), ApiRecord.todaysClasses()))
-                .isEmpty();
+    /** A missing method fails only the operation that calls it, so it would change the results of a stored jar unnoticed. */
+    @Test
+    void noBreakAffectsStoredJars() throws IOException {
+        assertThat(announcedBreaks()).noneMatch(PublicApi::isForJars);
+    }
+
+    private static List<String> announcedBreaks() throws IOException {
+        return Files.readAllLines(Path.of("releases", "api-breaks.txt")).stream()
+                .filter(line -> !line.startsWith("#"))
+                .toList();
     }
 
     /** An entry that is misspelled, or whose module is not on the class path, would never reach a baseline. */
@@ -57,35 +60,39 @@ class ApiTest {
 
     @Test
     void markingAReleasedTypeOrMemberAsInternalIsDetected() throws IOException {
-        Set<String> marks =
-                Set.of("io/pbft/replica/Releases", "io/pbft/crypto/Bytes.EMPTY", "io/pbft/crypto/Bytes.size()I");
         Map<String, byte[]> classes = ApiRecord.todaysClasses();
-        for (String file : List.of("io/pbft/replica/Releases.class", "io/pbft/crypto/Bytes.class")) {
-            classes.put(file, ApiRecord.mark(classes.get(file), marks));
-        }
-        assertThat(ApiComparison.breaks(ApiRecord.recorded("0.5.0"), classes))
+        change(classes, ReadMode.class, type -> type.visitAnnotation(PublicApi.INTERNAL, false));
+        change(
+                classes,
+                Reply.class,
+                type -> type.methods.stream()
+                        .filter(method -> method.name.equals("result"))
+                        .forEach(method -> method.visitAnnotation(PublicApi.INTERNAL, false)));
+        assertThat(newBreaks(classes))
                 .containsExactlyInAnyOrder(
-                        "io.pbft.replica.Releases: MARKED_INTERNAL",
-                        "io.pbft.crypto.Bytes.EMPTY: FIELD_REMOVED",
-                        "io.pbft.crypto.Bytes.size(): METHOD_REMOVED");
+                        "io.pbft.client.ReadMode: MARKED_INTERNAL", "io.pbft.client.Reply.result(): METHOD_REMOVED");
     }
 
-    @ParameterizedTest
-    @ValueSource(
-            strings = {
-                "io.pbft.replica.Releases",
-                "io.pbft.protocol.Emitted",
-                "io.pbft.protocol.Era",
-                "io.pbft.spring.PbftProperties",
-                "io.pbft.micrometer.ReplicaMetrics",
-                "io.pbft.testing.TestCluster",
-                "io.pbft.zookeeper.ZookeeperFrontEnd"
-            })
-    @Tag("slow")
-    void removalOfATypeAddedInTheSecondReleaseIsDetected(String type) throws IOException {
+    @Test
+    void apiForJarsIsCheckedDespiteItsMarksAlsoInTheNextBaseline() throws IOException {
         Map<String, byte[]> classes = ApiRecord.todaysClasses();
-        classes.remove(type.replace('.', '/') + ".class");
-        assertThat(ApiComparison.breaks(ApiRecord.recorded("0.2.0"), classes)).contains(type + ": CLASS_REMOVED");
+        change(classes, Bytes.class, type -> {
+            type.visitAnnotation(PublicApi.INTERNAL, false);
+            type.methods.forEach(method -> method.visitAnnotation(PublicApi.INTERNAL, false));
+        });
+        Map<String, byte[]> next =
+                ApiRecord.signatures(ApiRecord.unmarkApiForJars(classes, ApiRecord.baseline()), Set.of());
+        change(classes, Bytes.class, type -> type.methods.removeIf(method -> method.name.equals("size")));
+        assertThat(newBreaks(classes))
+                .containsExactly("io.pbft.crypto.Bytes.size(): METHOD_REMOVED")
+                .isEqualTo(ApiComparison.breaks(next, classes));
+    }
+
+    @Test
+    void removedTypeIsDetected() throws IOException {
+        Map<String, byte[]> classes = ApiRecord.todaysClasses();
+        classes.remove("io/pbft/spring/PbftProperties.class");
+        assertThat(newBreaks(classes)).contains("io.pbft.spring.PbftProperties: CLASS_REMOVED");
     }
 
     @Test
@@ -120,56 +127,39 @@ class ApiTest {
 
     @Test
     void removedMethodIsDetected() throws IOException {
-        assertThat(breaksWith(PbftClient.class, new Change() {
-                    @Override
-                    public MethodVisitor visitMethod(
-                            int access, String name, String type, String signature, String[] exceptions) {
-                        return name.equals("query")
-                                ? null
-                                : super.visitMethod(access, name, type, signature, exceptions);
-                    }
-                }))
-                .containsExactly("io.pbft.client.PbftClient.query(io.pbft.crypto.Bytes, io.pbft.client.ReadMode): "
+        assertThat(breaksWith(PbftClient.class, type -> type.methods.removeIf(method -> method.name.equals("query"))))
+                .contains("io.pbft.client.PbftClient.query(io.pbft.crypto.Bytes, io.pbft.client.ReadMode): "
                         + "METHOD_REMOVED");
     }
 
     @Test
     void addedAbstractMethodIsDetected() throws IOException {
-        assertThat(breaksWith(StateMachine.class, new Change() {
-                    @Override
-                    public void visitEnd() {
-                        super.visitMethod(Opcodes.ACC_PUBLIC | Opcodes.ACC_ABSTRACT, "isReady", "()Z", null, null);
-                        super.visitEnd();
-                    }
-                }))
+        int access = Opcodes.ACC_PUBLIC | Opcodes.ACC_ABSTRACT;
+        assertThat(breaksWith(StateMachine.class, type -> type.visitMethod(access, "isReady", "()Z", null, null)))
                 .contains("io.pbft.replica.StateMachine.isReady(): METHOD_ADDED_TO_INTERFACE");
     }
 
     @Test
     void inaccessibleSignatureTypeIsDetected() throws IOException {
-        assertThat(breaksWith(ClientReport.class, new Change() {
-                    @Override
-                    public void visit(
-                            int version, int access, String name, String signature, String parent, String[] parents) {
-                        super.visit(version, access & ~Opcodes.ACC_PUBLIC, name, signature, parent, parents);
-                    }
-                }))
+        assertThat(breaksWith(ClientReport.class, type -> type.access &= ~Opcodes.ACC_PUBLIC))
                 .containsExactly("io.pbft.client.core.ClientReport: CLASS_LESS_ACCESSIBLE");
     }
 
-    /** A transformation of a class file. */
-    private abstract static class Change extends ClassVisitor {
-        Change() {
-            super(Opcodes.ASM9, new ClassWriter(0));
-        }
+    private static List<String> breaksWith(Class<?> type, Consumer<ClassNode> change) throws IOException {
+        Map<String, byte[]> classes = ApiRecord.todaysClasses();
+        change(classes, type, change);
+        return newBreaks(classes);
     }
 
-    private static List<String> breaksWith(Class<?> type, Change change) throws IOException {
-        Map<String, byte[]> classes = ApiRecord.todaysClasses();
-        classes.computeIfPresent(type.getName().replace('.', '/') + ".class", (file, bytes) -> {
-            new ClassReader(bytes).accept(change, 0);
-            return ((ClassWriter) change.getDelegate()).toByteArray();
-        });
-        return ApiComparison.breaks(ApiRecord.recorded("0.1.0"), classes);
+    private static void change(Map<String, byte[]> classes, Class<?> type, Consumer<ClassNode> change) {
+        ClassNode node = PublicApi.parse(classes.get(ApiRecord.fileOf(type.getName())));
+        change.accept(node);
+        classes.put(ApiRecord.fileOf(type.getName()), ApiRecord.write(node));
+    }
+
+    private static List<String> newBreaks(Map<String, byte[]> classes) throws IOException {
+        List<String> breaks = new ArrayList<>(ApiComparison.breaks(ApiRecord.baseline(), classes));
+        breaks.removeAll(announcedBreaks());
+        return breaks;
     }
 }

@@ -1,5 +1,6 @@
 package io.pbft.compatibility;
 
+import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.pbft.protocol.membership.FeatureLevel;
@@ -7,6 +8,7 @@ import io.pbft.replica.legacy.NewApi;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.security.MessageDigest;
 import java.util.Map;
 import java.util.Set;
 import java.util.TreeSet;
@@ -16,28 +18,31 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 import org.objectweb.asm.tree.ClassNode;
 
-/** Generates the lists of the API that earlier releases lack, which replicas hide from a jar of a lower feature level. */
+/** Checks the lists of the API that each feature level adds, which replicas hide from a jar of a lower level. */
 class NewApiTest {
     private static final Path DIRECTORY = Path.of("../../pbft-replica/src/main/resources/io/pbft/replica/legacy");
 
+    /** A list decides which calls of a stored jar fail, so a change would alter replicated results. */
     @ParameterizedTest
-    @CsvSource({"0.5.0, new-api.txt", "0.6.0, new-api-5.txt", "0.7.0, new-api-6.txt"})
-    void replicasKnowAllApiThatAReleaseLacks(String release, String file) throws IOException {
-        Path list = DIRECTORY.resolve(file);
-        Set<String> names = addedSince(release);
-        if (Boolean.getBoolean("docs.rewrite")) {
-            Files.write(list, names);
-        }
-        assertThat(Files.readAllLines(list))
-                .as("%s is stale; run this test with -Ddocs.rewrite", list)
-                .containsExactlyElementsOf(names);
+    @CsvSource({
+        "new-api.txt, 15e36627c9e1094a3ac6956388c94747e22c448da53908dde370bd4717253827",
+        "new-api-5.txt, 33fc65a9c31fccc187d2c9a533a6159350da144fdfeeeca4d02caf21a2056fb1",
+        "new-api-6.txt, 238d039c87539298376ffa428ebac1cd21f21948ffaabcc4524f525e654c94e4"
+    })
+    void listOfAReleasedLevelIsFrozen(String file, String sha256) throws Exception {
+        byte[] text = (String.join("\n", Files.readAllLines(DIRECTORY.resolve(file))) + "\n").getBytes(UTF_8);
+        assertThat(MessageDigest.getInstance("SHA-256").digest(text))
+                .asHexString()
+                .isEqualToIgnoringCase(sha256);
     }
 
-    private static Set<String> addedSince(String release) throws IOException {
-        Map<String, byte[]> released = ApiRecord.recorded(release);
-        Map<String, byte[]> today = ApiRecord.todaysClasses();
+    /** Returns the API for jars that the previous release lacks, in the format of the lists. */
+    private static Set<String> addedApiForJars() throws IOException {
+        Map<String, byte[]> released = ApiRecord.baseline();
+        Map<String, byte[]> today = ApiRecord.unmarkApiForJars(ApiRecord.todaysClasses(), released);
         Set<String> names = new TreeSet<>();
-        for (String type : ApiRecord.promised(today)) {
+        for (String type :
+                ApiRecord.promised(today).stream().filter(PublicApi::isForJars).toList()) {
             String owner = type.replace('.', '/');
             if (released.containsKey(owner + ".class")) {
                 Set<String> added = members(owner, today, true);
@@ -50,15 +55,13 @@ class NewApiTest {
         // Every class has inherited these.
         names.removeIf(
                 name -> name.matches(".*\\.(toString \\(\\).*|hashCode \\(\\)I|equals \\(Ljava/lang/Object;\\)Z)"));
-        // Release 0.5.0 has this class, although its baseline omits it.
-        names.removeIf(name -> name.startsWith("io/pbft/protocol/MalformedMessage"));
         return names;
     }
 
-    /** A jar that used newer API would fail on a replica of release 0.8.0, although both builds support its level. */
+    /** A jar that used newer API would fail on a replica of the previous release, although both builds support its level. */
     @Test
-    void apiOfTheNewestLevelIsFrozen() throws IOException {
-        assertThat(addedSince("0.8.0")).isEmpty();
+    void apiForJarsGrowsOnlyWithAFeatureLevel() throws IOException {
+        assertThat(addedApiForJars()).isEmpty();
     }
 
     @Test

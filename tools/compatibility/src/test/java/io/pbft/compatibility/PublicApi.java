@@ -3,6 +3,7 @@ package io.pbft.compatibility;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
+import java.util.regex.Pattern;
 import org.jetbrains.annotations.ApiStatus;
 import org.jspecify.annotations.Nullable;
 import org.objectweb.asm.ClassReader;
@@ -16,7 +17,7 @@ final class PublicApi {
     /** The descriptor of the mark. */
     static final String INTERNAL = Type.getDescriptor(ApiStatus.Internal.class);
 
-    /** {@code docs/reference/compatibility.md} has the same list. Never remove an entry. */
+    /** {@code docs/reference/compatibility.md} has the same list. */
     static final Set<String> PACKAGES = Set.of(
             "io.pbft.checkpoint",
             "io.pbft.client",
@@ -41,7 +42,19 @@ final class PublicApi {
             "io.pbft.zookeeper",
             "io.pbft.zookeeper.tree");
 
+    /** The package trees that {@code JarClassLoader} shares with a jar. */
+    private static final Pattern SHARED = Pattern.compile("io\\.pbft\\.(checkpoint|crypto|protocol|replica)\\.");
+
+    /** The types of those trees that only configure a cluster or host a jar, so that a service has no use for them. */
+    private static final Pattern HOST = Pattern.compile("io\\.pbft\\.(replica\\.server"
+            + "|replica\\.service\\.(JarStore|PinnedJar)|protocol\\.(ClusterConfig|ProtocolParameters))\\b");
+
     private PublicApi() {}
+
+    /** Returns whether the service in a stored jar can depend on a type, or on a member whose name starts with its type. */
+    static boolean isForJars(String name) {
+        return SHARED.matcher(name).lookingAt() && !HOST.matcher(name).lookingAt();
+    }
 
     /**
      * Returns whether a type and all its enclosing types belong to the API.
@@ -59,6 +72,13 @@ final class PublicApi {
         return isVisible(node.access)
                 && !isMarked(node.invisibleAnnotations)
                 && (nested < 0 || promises(type.substring(0, nested), classes));
+    }
+
+    /** Returns whether an existing type or a type that encloses it is marked. */
+    static boolean isInternal(String type, Map<String, byte[]> classes) {
+        int nested = type.lastIndexOf('$');
+        return isMarked(parse(classes.get(ApiRecord.fileOf(type))).invisibleAnnotations)
+                || (nested >= 0 && isInternal(type.substring(0, nested), classes));
     }
 
     /** Decides on a member of an API type. A mark does not exempt an abstract method, because implementations need it. */

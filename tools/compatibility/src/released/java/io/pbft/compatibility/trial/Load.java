@@ -24,7 +24,7 @@ import java.util.concurrent.atomic.AtomicLong;
  * <p>With the third argument {@code registry}, each round also registers an asset in the registry example. The service rejects a
  * second registration, so it exposes a duplicate. Each worker reads all its assets at the end.
  *
- * <p>It is written against version 0.1.0. {@code RollingUpgrade} runs it with both the released and the current jar.
+ * <p>{@code RollingUpgrade} compiles it against the previous release, and runs it with both the released and the current jar.
  */
 public final class Load {
     private static final int WORKERS = 4;

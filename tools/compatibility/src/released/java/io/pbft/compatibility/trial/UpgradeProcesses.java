@@ -253,15 +253,7 @@ final class UpgradeProcesses implements AutoCloseable {
 
     private boolean isReady(int id) throws IOException {
         Optional<String> endpoint = endpoint(id);
-        if (endpoint.isEmpty()) {
-            return false;
-        }
-        String address = endpoint.get();
-        int health = ask(address + "/health/ready");
-        // Version 0.1.0 has no readiness endpoint, so only check that it is running.
-        return health == HttpURLConnection.HTTP_OK
-                || (health == HttpURLConnection.HTTP_NOT_FOUND
-                        && ask(address + "/status") == HttpURLConnection.HTTP_OK);
+        return endpoint.isPresent() && ask(endpoint.get() + "/health/ready") == HttpURLConnection.HTTP_OK;
     }
 
     private static int ask(String url) throws IOException {

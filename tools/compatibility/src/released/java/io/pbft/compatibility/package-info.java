@@ -1,2 +1,0 @@
-/** An application written against the first release, which must keep compiling and running unchanged. */
-package io.pbft.compatibility;
