@@ -204,9 +204,7 @@ class PendingChangesTest {
 
         String key =
                 run(temp.resolve("machine-2"), "key", "generate", "replica-2").out();
-        assertThat(run(operator, "key", "rotate", "replica-2", "--public-key", key, "--dry-run")
-                        .err())
-                .contains("clients of release 0.1.0");
+        run(operator, "key", "rotate", "replica-2", "--public-key", key, "--dry-run");
     }
 
     @Test
@@ -217,14 +215,6 @@ class PendingChangesTest {
         assertRejected("already in use", "member", "replace", 1, "--public-key", used);
         assertRejected("already in use", "client", "add", "--public-key", used);
         assertRejected("already in use", "key", "rotate", "client-0", "--public-key", used);
-    }
-
-    @Test
-    void memberChangeWarnsAboutOldClients() {
-        assertThat(run(operator, "member", "replace", 1, "--dry-run").err()).contains("clients of release 0.1.0");
-        assertThat(run(operator, "params", "set", "sessionWindow=8192", "--dry-run")
-                        .err())
-                .isEmpty();
     }
 
     /** Checks the command with and without {@code --dry-run}. */

@@ -65,6 +65,12 @@ class RefusedCommandsTest {
         Files.writeString(dir.resolve("replica-1/state/reserve-1"), "reserved");
     }
 
+    @Test
+    void missingDefaultKeyNamesTheOptionAndItsVariable() throws IOException {
+        Files.delete(dir.resolve("admin-0/key.pem"));
+        assertRefused("--admin or PBFT_ADMIN_KEY", "client", "revoke", "--dir", dir, 0);
+    }
+
     private void removeAdministrators() throws IOException {
         new ClusterConfig(cluster.clusterId(), cluster.replicas(), cluster.clients(), ProtocolParameters.DEFAULT)
                 .write(dir.resolve("cluster.json"));

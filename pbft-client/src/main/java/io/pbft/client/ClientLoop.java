@@ -297,8 +297,8 @@ final class ClientLoop implements Network.Listener, Following.SubscriptionContro
     }
 
     @Override
-    public void onHandshake(int replica, boolean monotonicReads) {
-        enqueue(new Event.LoopTask(() -> stepCore(new Input.HandshakeCompleted(replica, monotonicReads)), () -> {}));
+    public void onHandshake() {
+        enqueue(new Event.LoopTask(() -> stepCore(new Input.HandshakeCompleted()), () -> {}));
     }
 
     @Override

@@ -84,7 +84,7 @@ final class NettyNetwork implements Network, FrameHandler {
     @Override
     public void onGreeting(NodeId peer, Bytes greeting) {
         listener.onEraAnnounced(peer.index(), AnnouncedEra.of(greeting));
-        listener.onHandshake(peer.index(), greeting.toUtf8().lines().anyMatch("reads=monotonic"::equals));
+        listener.onHandshake();
     }
 
     @Override

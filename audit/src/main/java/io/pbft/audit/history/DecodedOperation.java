@@ -12,7 +12,6 @@ import io.pbft.protocol.service.Bundle;
 import io.pbft.protocol.service.Service;
 import io.pbft.protocol.service.Timer;
 import io.pbft.protocol.service.Traced;
-import io.pbft.support.text.KvText;
 import io.pbft.support.text.Literal;
 import io.pbft.zookeeper.tree.TreeRequest;
 import java.util.List;
@@ -193,7 +192,13 @@ public record DecodedOperation(
     private static String keyValueResult(KvResult result) {
         if (result instanceof KvResult.Value found) {
             return found.value().map(Literal::of).orElse("absent");
+        } else if (result instanceof KvResult.Deleted deleted) {
+            return deleted.existed() ? "deleted" : "there was none";
+        } else if (result instanceof KvResult.Swapped swapped) {
+            return swapped.done() ? "swapped" : "not swapped";
+        } else if (result instanceof KvResult.Incremented incremented) {
+            return Long.toString(incremented.value());
         }
-        return result instanceof KvResult.Entries ? RecordText.COMPLETE.of(result) : KvText.result(result);
+        return result instanceof KvResult.Entries ? RecordText.COMPLETE.of(result) : "done";
     }
 }

@@ -1,16 +1,17 @@
 package io.pbft.audit.history;
 
-import io.pbft.audit.legacy.ReleasedOperationText;
 import io.pbft.crypto.Bytes;
 import io.pbft.crypto.Digest;
 import io.pbft.crypto.PublicKey;
 import io.pbft.protocol.Administrators;
 import io.pbft.protocol.ClusterConfig;
+import io.pbft.protocol.MalformedMessage;
 import io.pbft.protocol.Outcome;
 import io.pbft.protocol.governance.Action;
 import io.pbft.protocol.governance.ClientRecord;
 import io.pbft.protocol.governance.Organization;
 import io.pbft.protocol.kv.KvResult;
+import io.pbft.protocol.ledger.FiredTimer;
 import io.pbft.protocol.membership.AdminOperation;
 import io.pbft.protocol.membership.AdminResult;
 import io.pbft.protocol.membership.Registration;
@@ -96,7 +97,7 @@ public final class OperationDescriber {
 
     /** Notes the names in an administrative operation, if the replicas accepted it. */
     public void learnNames(LedgerBody.Operation operation) {
-        AdminOperation change = ReleasedOperationText.administrative(operation).orElse(null);
+        AdminOperation change = administrative(operation).orElse(null);
         if (change instanceof AdminOperation.ChangeRegistration registered && isAccepted(operation)) {
             Registration client = registered.registration();
             clients.put(client.key(), ClientRecord.of(client));
@@ -132,11 +133,31 @@ public final class OperationDescriber {
             return Optional.ofNullable(KV_RESULTS.get(operation.leaf().result()))
                     .map(decoded::result);
         }
-        return ReleasedOperationText.administrative(operation)
-                .filter(ReleasedOperationText::isChange)
+        return administrative(operation)
+                .filter(OperationDescriber::isChange)
                 .map(change -> changeResult(operation)
                         .map(result -> decoded.result(result.encode()))
                         .orElse("verdict unknown"));
+    }
+
+    private static Optional<AdminOperation> administrative(LedgerBody.Operation operation) {
+        int client = operation.leaf().client();
+        try {
+            return client < Administrators.FIRST_ID || client == FiredTimer.CLIENT
+                    ? Optional.empty()
+                    : Optional.of(AdminOperation.decode(operation.bytes()));
+        } catch (MalformedMessage e) {
+            return Optional.empty();
+        }
+    }
+
+    private static boolean isChange(AdminOperation operation) {
+        return operation instanceof AdminOperation.ChangeRegistration
+                || operation instanceof AdminOperation.AdoptPlan
+                || operation instanceof AdminOperation.StagePlanForLearners
+                || operation instanceof AdminOperation.SubmitProposal
+                || operation instanceof AdminOperation.ChangeJar
+                || operation instanceof AdminOperation.ApplicationChange<?>;
     }
 
     private Optional<AdminResult.ChangeResult> changeResult(LedgerBody.Operation operation) {

@@ -2,7 +2,6 @@ package io.pbft.audit.history;
 
 import com.fasterxml.jackson.databind.node.ArrayNode;
 import com.fasterxml.jackson.databind.node.ObjectNode;
-import io.pbft.audit.legacy.ReleasedOperationText;
 import io.pbft.protocol.Administrators;
 import io.pbft.protocol.Outcome;
 import io.pbft.protocol.ReplyLeaf;
@@ -26,7 +25,7 @@ public final class OperationListing {
     public enum Format {
         TEXT,
         TEXT_WITH_HOUSEKEEPING,
-        /** Always includes housekeeping, because scripts of release 0.4.0 expect every operation. */
+        /** Always includes housekeeping, which a field marks. */
         JSON
     }
 
@@ -140,8 +139,7 @@ public final class OperationListing {
         if (!line.caller().organization().isEmpty()) {
             document.put("organization", line.caller().organization());
         }
-        document.put("operation", ReleasedOperationText.of(operation))
-                .put("operationHex", operation.bytes().toHex())
+        document.put("operationHex", operation.bytes().toHex())
                 .put("description", line.decoded().text().get())
                 .put(
                         "housekeeping",

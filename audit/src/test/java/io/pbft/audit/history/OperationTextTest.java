@@ -2,7 +2,6 @@ package io.pbft.audit.history;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.pbft.audit.legacy.ReleasedOperationText;
 import io.pbft.crypto.Bytes;
 import io.pbft.crypto.Digest;
 import io.pbft.crypto.Ed25519;
@@ -13,14 +12,12 @@ import io.pbft.etcd.codec.CallCodec;
 import io.pbft.etcd.codec.Command;
 import io.pbft.protocol.Administrators;
 import io.pbft.protocol.Outcome;
-import io.pbft.protocol.ReplyLeaf;
 import io.pbft.protocol.Rights;
 import io.pbft.protocol.governance.Action;
 import io.pbft.protocol.governance.Grant;
 import io.pbft.protocol.kv.KvOperation;
 import io.pbft.protocol.kv.KvResult;
 import io.pbft.protocol.membership.AdminOperation;
-import io.pbft.protocol.membership.ApprovedChange;
 import io.pbft.protocol.membership.JarChange;
 import io.pbft.protocol.membership.KeyRenewal;
 import io.pbft.protocol.membership.ServiceChange;
@@ -29,7 +26,6 @@ import io.pbft.protocol.service.JarVersion;
 import io.pbft.protocol.service.Service;
 import io.pbft.protocol.service.Timer;
 import io.pbft.protocol.service.Traced;
-import io.pbft.replica.ledger.LedgerBody;
 import io.pbft.support.text.Literal;
 import io.pbft.zookeeper.tree.Acl;
 import io.pbft.zookeeper.tree.TreeRequest;
@@ -217,26 +213,8 @@ class OperationTextTest {
     }
 
     @Test
-    void generatorFindsTheAmbiguitiesOfTheReleasedText() {
-        ReplyLeaf leaf = new ReplyLeaf(0, 1, 1, 1, 1, Digest.ZERO, Outcome.EXECUTED, Digest.ZERO);
-        assertThat(sharedTexts(
-                        this::operation,
-                        bytes -> ReleasedOperationText.of(new LedgerBody.Operation(leaf, bytes, Optional.empty()))))
-                .isNotEmpty();
-    }
-
-    /** The field {@code operation} of {@code pbft ledger show --json} contains this text. */
-    @Test
-    void jarChangeKeepsItsReleasedText() {
-        ReplyLeaf leaf = new ReplyLeaf(Administrators.FIRST_ID, 1, 1, 1, 1, Digest.ZERO, Outcome.EXECUTED, Digest.ZERO);
-        Action.ChangeJar action =
-                new Action.ChangeJar(new JarVersion("bank", 1, Digest.of(Bytes.utf8("jar"))), Digest.ZERO);
-        ApprovedChange<JarChange> approved = new JarChange(action, 5).approve(Digest.ZERO, List.of(ADMINISTRATOR));
-        Bytes bytes = new AdminOperation.ChangeJar(approved).encode();
-
-        assertThat(ReleasedOperationText.of(new LedgerBody.Operation(leaf, bytes, Optional.empty())))
-                .isEqualTo("ChangeJar[change=Approved[change=JarChange[action=" + action
-                        + ", validUntilMillis=5], approvals=" + approved.approvals() + "]]");
+    void generatorFindsTheAmbiguitiesOfUnescapedText() {
+        assertThat(sharedTexts(this::operation, Bytes::toUtf8)).isNotEmpty();
     }
 
     @Test

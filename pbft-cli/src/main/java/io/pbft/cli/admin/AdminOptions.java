@@ -5,6 +5,7 @@ import io.pbft.cli.cluster.ClusterDirectory;
 import io.pbft.cli.cluster.UnassignedKeyStore;
 import io.pbft.cli.governance.OrganizationDirectory;
 import io.pbft.crypto.PublicKey;
+import io.pbft.support.CliException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
@@ -72,7 +73,7 @@ public final class AdminOptions {
     /**
      * Connects, and records in {@code cluster.json} any membership change that has completed since the last command.
      *
-     * @throws io.pbft.support.CliException if the cluster has no administrators, or the keys are not theirs
+     * @throws CliException if the cluster has no administrators, or the keys are not theirs
      */
     AdminSession connect() {
         AdminSession session = connect(clusterDirectory(), adminKeyFiles);
@@ -89,6 +90,12 @@ public final class AdminOptions {
 
     public static AdminSession connect(ClusterDirectory directory, List<Path> admins) {
         List<Path> keys = keyFiles(directory, admins);
+        if (admins.isEmpty()
+                && Files.notExists(keys.get(0))
+                && directory.readNewestConfig().administrators().exist()) {
+            throw CliException.usage(
+                    keys.get(0) + ": there is no such file. Name the key file with --admin or PBFT_ADMIN_KEY");
+        }
         if (keys.contains(directory.operatorKeyFile())) {
             new OrganizationDirectory(directory).updateUnlessListed(directory.operatorKeyFile());
         }

@@ -160,7 +160,6 @@ public final class ClientCommand extends CommandGroup {
             try (AdminSession session = options.connect()) {
                 ClientChanges changes = new ClientChanges(session);
                 if (quotaBytes > 0) {
-                    new SettingsChanges(session).requireUpgradedReplicas();
                     proposal.risks().confirm(QuotaRisks.of(session, QuotaRisks.NEW_CLIENT, rights));
                 }
                 if (options.dryRun()) {

@@ -11,25 +11,8 @@ import java.nio.file.Files;
 /** Records the steps of a reconfiguration in the cluster directory, and reports them on standard error. */
 record ReconfigurationProgress(ClusterDirectory clusterDirectory, PrintWriter err) implements Reconfiguration.Listener {
     @Override
-    public void membersWillChange() {
-        err.println("Note: clients of release 0.1.0 do not follow changes of replicas or their keys. They keep"
-                + " trusting the old set and lose their tolerance of faulty replicas. Upgrade any such clients.");
-    }
-
-    @Override
     public void ledgerWillStart() {
-        warnOfOldPrograms("the ledger cannot be disabled again");
-    }
-
-    @Override
-    public void primaryWillBePreferred() {
-        warnOfOldPrograms("a preferred primary rules out a downgrade");
-    }
-
-    private void warnOfOldPrograms(String consequence) {
-        err.println("Note: " + consequence + ". Clients, front ends and recovery agents of "
-                + "releases before 0.4.0 cannot read the new configuration or follow any later change. Upgrade "
-                + "any such programs.");
+        err.println("Note: the ledger cannot be disabled again.");
     }
 
     @Override

@@ -7,11 +7,8 @@ import io.pbft.cli.governance.StallRisks;
 import io.pbft.client.admin.internal.Reconfiguration;
 import io.pbft.protocol.ClusterConfig;
 import io.pbft.protocol.governance.Action;
-import io.pbft.protocol.membership.Feature;
 import io.pbft.protocol.membership.KeyRenewal;
 import io.pbft.protocol.membership.RecoveryPolicy;
-import io.pbft.replica.server.status.HealthReport;
-import io.pbft.replica.server.status.ProbeResult;
 import io.pbft.support.CliException;
 import io.pbft.support.Exit;
 import io.pbft.support.text.Json;
@@ -59,9 +56,7 @@ public final class RecoveryPolicyCommand {
             name = "enable",
             description = {
                 "Register recovery keys and set the schedule of proactive recovery.",
-                "Upgrade all replicas and clients first, because outdated ones cannot "
-                        + "follow the cluster afterwards. Repeat the command to replace a recovery key or "
-                        + "change a setting. Omitted values stay as they are."
+                "Repeat the command to replace a recovery key or change a setting. Omitted values stay as they are."
             },
             footer = {
                 "Example:",
@@ -107,7 +102,7 @@ public final class RecoveryPolicyCommand {
         @Option(
                 names = "--prune-history",
                 description = "Remove old key renewals from the replicated state from now on, as a new cluster "
-                        + "always does. Replicas cannot be downgraded afterwards.")
+                        + "always does.")
         private boolean pruneHistory;
 
         @Override
@@ -122,16 +117,8 @@ public final class RecoveryPolicyCommand {
                 int replicas = change.currentConfig().replicas().size();
                 List<String> before = StallRisks.of(change.recoveryPolicy(), replicas);
                 proposal.risks().confirm(StallRisks.added(before, StallRisks.of(policy, replicas)));
-                // An earlier release cannot decode the change. Registered agents prove support.
-                if (!change.currentConfig().era().recovery().isEnabled()) {
-                    requireFeatureOnAll(
-                            session, change.currentConfig(), Feature.PROACTIVE_RECOVERY, "enable proactive recovery");
-                }
-                if (pruneHistory) {
-                    requireFeatureOnAll(session, change.currentConfig(), Feature.RENEWAL_PRUNING, "prune the history");
-                    if (!options.dryRun()) {
-                        session.upgradeService(KeyRenewal.PRUNING_SERVICE, 1, 2);
-                    }
+                if (pruneHistory && !options.dryRun()) {
+                    session.upgradeService(KeyRenewal.PRUNING_SERVICE, 1, 2);
                 }
                 return apply(change, policy, options, spec.commandLine().getOut());
             }
@@ -194,18 +181,6 @@ public final class RecoveryPolicyCommand {
                 return new RecoveryPolicy.Agent(id, new PublicKeyConverter().convert(key), renewed);
             } catch (TypeConversionException e) {
                 throw CliException.usage("--agent " + id + ": " + e.getMessage(), e);
-            }
-        }
-
-        private static void requireFeatureOnAll(
-                AdminSession session, ClusterConfig cluster, Feature feature, String action) {
-            for (ProbeResult probe : session.probe(cluster)) {
-                HealthReport health = probe.report();
-                if (health == null || !feature.isReportedIn(health.versions().features())) {
-                    throw CliException.failed("cannot " + action + ", because replica " + probe.id()
-                            + (health == null ? " does not respond. Start it" : " runs an earlier release. Upgrade it")
-                            + " and retry. Nothing was changed");
-                }
             }
         }
     }

@@ -117,8 +117,7 @@ final class ReplicaKeyRotation {
             throw CliException.failed(
                     "replica " + replicaId + " does not report this key as its next key, and would stop"
                             + " without it. Use the key that '" + keyGenerateCommandLine()
-                            + "' prints on its machine. Release 0.2.0"
-                            + " does not report its next key: upgrade the replica or add --force. Nothing was changed");
+                            + "' prints on its machine. Nothing was changed");
         }
     }
 

@@ -56,9 +56,6 @@ final class ServiceUpgrade {
                         new ReplicaSummary(
                                 health.ready(),
                                 health.versions().services(),
-                                false,
-                                ReplicaSummary.NO_SETTINGS,
-                                List.of(),
                                 health.status().services()));
             }
         }

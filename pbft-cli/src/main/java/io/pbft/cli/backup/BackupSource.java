@@ -32,7 +32,6 @@ import java.nio.file.Files;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.Objects;
 import java.util.Optional;
 import java.util.OptionalInt;
 import java.util.concurrent.TimeUnit;
@@ -51,7 +50,7 @@ record BackupSource(int replica, BackupFile.Header header, StateSnapshot state, 
     /** A cluster with light but continuous traffic can take a long time to reach its next checkpoint. */
     private static final long CHECKPOINT_WAIT_SECONDS_MAX = 60;
 
-    /** A replica polls its peers every two seconds. Peers before release 0.6.0 never report a horizon. */
+    /** A replica polls its peers every two seconds. */
     private static final long HORIZON_WAIT_SECONDS_MAX = 20;
 
     private static final long POLL_MILLIS = 100;
@@ -115,15 +114,6 @@ record BackupSource(int replica, BackupFile.Header header, StateSnapshot state, 
         long started = System.nanoTime();
         CertifiedCheckpoint first = queryCheckpoint(port);
         CommitHorizon atStart = first.horizon();
-        if (atStart == null) {
-            // The checkpoint that the query has triggered can be restored without executing any code.
-            while (secondsSince(started) < HORIZON_WAIT_SECONDS_MAX
-                    && (queryCheckpoint(port).decodeCertificate().seq() < first.executed()
-                            || journaledCheckpointSeq(replicaFolder, cluster) < first.executed())) {
-                pause();
-            }
-            throw new IOException("it runs a release before 0.6.0");
-        }
         if (first.decodeCertificate().seq() < first.executed()) {
             err.println("waiting for a checkpoint that includes sequence number " + first.executed() + " ...");
             err.flush();
@@ -132,7 +122,7 @@ record BackupSource(int replica, BackupFile.Header header, StateSnapshot state, 
         long needed = Long.MAX_VALUE;
         while (true) {
             CertifiedCheckpoint latest = queryCheckpoint(port);
-            CommitHorizon horizon = Objects.requireNonNull(latest.horizon());
+            CommitHorizon horizon = latest.horizon();
             // The members of one era know nothing about the writes of the next.
             needed = Math.min(
                     horizon.era() == era ? needed : Long.MAX_VALUE,
@@ -159,14 +149,6 @@ record BackupSource(int replica, BackupFile.Header header, StateSnapshot state, 
             }
             pause();
         }
-    }
-
-    /** A replica reports a checkpoint shortly before its journal has the certificate. */
-    private static long journaledCheckpointSeq(ReplicaFolder replicaFolder, ClusterConfig cluster) {
-        List<JournalEntry> entries = SegmentJournal.readWithoutLock(replicaFolder.path(), loss -> {});
-        return JournalContents.read(entries, replicaFolder.newest(cluster).era())
-                .stable()
-                .seq();
     }
 
     private static long secondsSince(long nanos) {

@@ -11,10 +11,8 @@ import io.pbft.crypto.Ed25519;
 import io.pbft.protocol.ClusterConfig;
 import io.pbft.protocol.Era;
 import io.pbft.protocol.MalformedMessage;
-import io.pbft.protocol.Outcome;
 import io.pbft.protocol.Statement;
 import io.pbft.protocol.Verifier;
-import io.pbft.protocol.kv.KvResult;
 import io.pbft.protocol.message.Vote;
 import io.pbft.protocol.proof.Equivocation;
 import io.pbft.protocol.proof.EraProofChain;
@@ -23,7 +21,6 @@ import io.pbft.support.CliException;
 import io.pbft.support.Exit;
 import io.pbft.support.cluster.KnownEras;
 import io.pbft.support.text.Json;
-import io.pbft.support.text.KvText;
 import io.pbft.support.text.TerminalText;
 import java.io.BufferedInputStream;
 import java.io.IOException;
@@ -171,11 +168,10 @@ public final class VerifyCommand implements Callable<Integer> {
         document.put("client", client);
         document.put("seq", receipt.leaf().seq());
         document.put("timeMillis", receipt.leaf().timeMillis());
-        // The released text fields can be ambiguous, so each has an exact counterpart.
-        document.put("operation", KvText.operation(receipt.operation()));
+        document.put("operation", operation);
         document.put("operationHex", receipt.operation().toHex());
         document.put("outcome", receipt.leaf().outcome().name());
-        document.put("result", releasedResultText(receipt.leaf().outcome(), receipt.result()));
+        document.put("result", result);
         document.put("resultHex", receipt.result().toHex());
         signed.forEach(document.putArray("replicas")::add);
         return new VerificationResult(
@@ -231,16 +227,5 @@ public final class VerifyCommand implements Callable<Integer> {
                     + ", sequence number " + vote.seq();
         }
         return statement.toString();
-    }
-
-    private static String releasedResultText(Outcome outcome, Bytes payload) {
-        if (outcome != Outcome.EXECUTED) {
-            return outcome + " " + Json.quote(payload);
-        }
-        try {
-            return KvText.result(KvResult.decode(payload));
-        } catch (MalformedMessage e) {
-            return "0x" + payload.toHex();
-        }
     }
 }

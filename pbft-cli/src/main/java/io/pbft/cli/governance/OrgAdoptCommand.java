@@ -5,8 +5,6 @@ import io.pbft.cli.cluster.ClusterDirectory;
 import io.pbft.cli.support.RiskOptions;
 import io.pbft.client.ClientConfig;
 import io.pbft.client.admin.AdminClient;
-import io.pbft.client.admin.RegisteredClient;
-import io.pbft.crypto.Bytes;
 import io.pbft.crypto.KeyFiles;
 import io.pbft.protocol.ClusterConfig;
 import io.pbft.protocol.governance.Charter;
@@ -36,7 +34,7 @@ import picocli.CommandLine.Spec;
         description = {
             "Hand a running cluster over from its administrators to several organizations. This cannot be undone.",
             "Each replica's address must be in one descriptor. Without --confirm, the command only"
-                    + " describes the charter and lists the clients that you must upgrade first."
+                    + " describes the charter."
         },
         footer = {"Example:", "  pbft org adopt --dir D --threshold 3 acme.org birch.org cedar.org delta.org"})
 final class OrgAdoptCommand implements Callable<Integer> {
@@ -87,11 +85,11 @@ final class OrgAdoptCommand implements Callable<Integer> {
                 keyFiles.stream().map(KeyFiles::readPrivate).toList())) {
             ClusterConfig cluster = admin.config();
             Charter charter = charter(cluster, descriptors);
-            ReviewText review = describe(cluster, charter, admin.clients());
+            ReviewText review = describe(cluster, charter);
             review.print(out);
             if (!confirmed) {
                 throw CliException.failed(
-                        "nothing was changed. Upgrade the programs above, then repeat the command with --confirm");
+                        "nothing was changed. Check the charter above, then repeat the command with --confirm");
             }
             risks.confirmReviewed(review.risks());
             directory.replaceConfig(cluster);
@@ -129,7 +127,7 @@ final class OrgAdoptCommand implements Callable<Integer> {
         }
     }
 
-    private static ReviewText describe(ClusterConfig cluster, Charter charter, List<RegisteredClient> clients) {
+    private static ReviewText describe(ClusterConfig cluster, Charter charter) {
         EraConfig adopted = new EraConfig(
                 cluster.era().number() + 1,
                 cluster.replicas(),
@@ -142,18 +140,6 @@ final class OrgAdoptCommand implements Callable<Integer> {
         text.outcome(adopted);
         StallRisks.added(StallRisks.of(EraConfig.of(cluster)), StallRisks.of(adopted))
                 .forEach(text::risk);
-        text.line("These programs stop working if they use a release before 0.4.0, which the replicas cannot detect");
-        clients.stream()
-                .filter(client -> !client.revoked())
-                .forEach(client -> text.value("client " + client.id(), ReviewText.quote(Bytes.utf8(client.name()))));
-        text.value(
-                "front ends",
-                "each 'pbft etcd', 'pbft zookeeper' and 'pbft guest forward' that uses one of these clients");
-        cluster.era()
-                .recovery()
-                .agents()
-                .forEach(agent ->
-                        text.value("agent " + agent.replica(), "the recovery agent of replica " + agent.replica()));
         text.note("The administrators' keys stop working. Every later change needs a proposal.");
         text.note("The existing clients belong to no organization, so an expulsion does not revoke them.");
         text.note("Anyone who has had a copy of a replica's key or recovery key still controls that"

@@ -267,7 +267,7 @@ final class ProposalReview {
         text.note(
                 set.bytesPerDay() == 0
                         ? "An organization without a ledger budget can fill the disks of all organizations."
-                        : "Requests beyond a budget wait until it refills. Replicas and observers need release 0.5.0.");
+                        : "Requests beyond a budget wait until it refills.");
     }
 
     private void describeServiceAction(Action action) {

@@ -67,12 +67,6 @@ public final class RepairCommand extends CommandGroup {
         @Mixin
         private ReplicaOptions local;
 
-        @Option(
-                names = "--allow-loss",
-                description = "Has no effect, because only the approvers can permit a loss."
-                        + " Pass it to 'pbft repair prepare'.")
-        boolean allowLoss;
-
         @Parameters(index = "0", paramLabel = "REPAIR", description = "The repair.")
         private Path repairFile;
 

@@ -173,8 +173,7 @@ final class RepairReview {
                     case KNOWN -> "any acknowledged result after the stable checkpoint";
                 });
         if (repair.permittedLoss() != Repair.Loss.NONE) {
-            text.risk("Your approval permits the loss of acknowledged results. Release 0.6.0 can read neither this"
-                    + " repair nor a ledger that contains it.");
+            text.risk("Your approval permits the loss of acknowledged results.");
         }
     }
 

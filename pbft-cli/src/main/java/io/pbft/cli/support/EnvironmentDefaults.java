@@ -1,6 +1,5 @@
 package io.pbft.cli.support;
 
-import java.io.File;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.Locale;
@@ -43,28 +42,13 @@ public final class EnvironmentDefaults implements IDefaultValueProvider {
         if (!(argument instanceof OptionSpec option) || !SUPPORTED_OPTIONS.contains(option.longestName())) {
             return null;
         }
-        if (option.longestName().equals("--admin")) {
-            return adminOptionDefault(List.of(option.auxiliaryTypes()).contains(Path.class));
+        // This option is a key file for administrative commands, but an HTTP address for a replica.
+        if (option.longestName().equals("--admin")
+                && List.of(option.auxiliaryTypes()).contains(Path.class)) {
+            return variable("PBFT_ADMIN_KEY");
         }
         return variable(
                 "PBFT" + option.longestName().substring(1).replace('-', '_').toUpperCase(Locale.ROOT));
-    }
-
-    /**
-     * {@code --admin} is an HTTP address for a replica and a key file for administrative commands. The key file has its
-     * own variable, but release 0.2.0 read both from {@code PBFT_ADMIN}, so a file named there still counts as a key.
-     */
-    private @Nullable String adminOptionDefault(boolean wantsKeyFile) {
-        String keyFile = variable("PBFT_ADMIN_KEY");
-        if (wantsKeyFile && keyFile != null) {
-            return keyFile;
-        }
-        String shared = variable("PBFT_ADMIN");
-        boolean isKeyFile = shared != null && new File(shared).exists();
-        if (wantsKeyFile) {
-            return isKeyFile || (shared != null && !shared.contains(":")) ? shared : null;
-        }
-        return isKeyFile ? null : shared;
     }
 
     private @Nullable String variable(String name) {

@@ -95,15 +95,6 @@ class EmbeddedBackupTest {
     }
 
     @Test
-    void runningReplicaOfAnEarlierReleaseStillYieldsANewCheckpoint() throws IOException {
-        CommandRun run = backUpThroughProxy(response -> response.remove("horizon"));
-
-        assertThat(Json.parse(run.out()).required("upToDate").asBoolean()).isFalse();
-        assertThat(ClusterFixture.run("export", "--accept-risks", "--dir", dir, "--backup", backup))
-                .contains("early");
-    }
-
-    @Test
     void warningNamesAStalledDisk() throws IOException {
         // The first backup causes a checkpoint, and the votes for a later write follow it in the journal.
         ClusterFixture.run("backup", "--dir", dir, "--id", 0, temp.resolve("first"));

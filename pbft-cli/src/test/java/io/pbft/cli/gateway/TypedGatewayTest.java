@@ -122,14 +122,13 @@ class TypedGatewayTest {
                 .isNotZero();
     }
 
-    /** The script of release 0.5.0 rejects any other field, and the message of an older service may look like a code. */
     @Test
-    void receiptOnAnOlderRouteHasOnlyTheFieldsOfRelease050() throws IOException {
+    void receiptOnTheRouteWithoutATypeKeepsTheCode() throws IOException {
         String remove = "{\"type\":\"Remove\",\"title\":\"none\"}";
         String answer = post("operations?receipt=true", remove).substring(4);
         assertThat(new ObjectMapper().readTree(answer).fieldNames())
                 .toIterable()
-                .containsExactlyInAnyOrder("outcome", "error", "seq", "timeMillis", "receipt");
+                .containsExactlyInAnyOrder("outcome", "error", "code", "seq", "timeMillis", "receipt");
         assertThat(post("operations", remove)).contains("\"code\":\"NO_ENTRY\"");
     }
 

@@ -334,10 +334,7 @@ class OrganizationsIT {
         }
         awaitServing(FOUNDERS);
         CommandRun preview = orgs.attempt("admin", "org adopt --threshold 3", descriptors);
-        assertThat(preview.out())
-                .as(preview.err())
-                .contains("stop working if they use a release before 0.4.0", "client 0", "client 2")
-                .doesNotContain("client 3");
+        assertThat(preview.out()).as(preview.err()).contains("The administrators' keys stop working");
         assertThat(config("admin").has("charter")).isFalse();
         assertThat(orgs.fail("admin", "org adopt --threshold 1 --strict --confirm", descriptors))
                 .contains("can approve a change alone", "--accept-risks");

@@ -153,7 +153,7 @@ class ShowCommandTest {
                         .lines()
                         .map(Json::parse))
                 .hasSize(2_003)
-                .allSatisfy(line -> assertThat(line.get("operation").asText())
+                .allSatisfy(line -> assertThat(line.get("description").asText())
                         .contains(" \"" + line.at("/changes/0/key").asText() + "\""));
     }
 

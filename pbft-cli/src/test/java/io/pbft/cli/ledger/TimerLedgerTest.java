@@ -19,6 +19,7 @@ import io.pbft.protocol.ClusterConfig;
 import io.pbft.protocol.ProtocolParameters;
 import io.pbft.protocol.service.Format;
 import io.pbft.protocol.service.Service;
+import io.pbft.protocol.service.Timer;
 import io.pbft.replica.Operation;
 import io.pbft.replica.StateMachine;
 import io.pbft.replica.server.NewCluster;
@@ -103,7 +104,7 @@ class TimerLedgerTest {
         try (PbftClient client = PbftClient.connect(ClientConfig.fromDirectory(dir, 0))) {
             ServiceClient<String, String> escrow = new ServiceClient<>(client, ESCROW);
             escrow.call("open");
-            escrow.setTimer("rent", Duration.ofMillis(200), "paid");
+            setTimer(client, "rent", Duration.ofMillis(200), "paid");
         }
 
         assertThat(run("watch", "--dir", dir, "--service=escrow", "--json", "--after=0", "--limit=2")
@@ -158,7 +159,7 @@ class TimerLedgerTest {
         create(dir, jar);
         for (int id = 0; id < 2; id++) {
             try (PbftClient client = PbftClient.connect(ClientConfig.fromDirectory(dir, id))) {
-                new ServiceClient<>(client, ESCROW).setTimer("rent" + id, Duration.ofDays(1 + id), "paid");
+                setTimer(client, "rent" + id, Duration.ofDays(1 + id), "paid");
             }
         }
         run("backup", "--dir", dir, temp.resolve("backup"));
@@ -206,7 +207,7 @@ class TimerLedgerTest {
         try (PbftClient client = PbftClient.connect(ClientConfig.fromDirectory(dir, 0))) {
             ServiceClient<String, String> escrow = new ServiceClient<>(client, ESCROW);
             assertThatThrownBy(() -> escrow.call("fail")).hasMessageContaining("the deposit is gone");
-            escrow.setTimer("rent", Duration.ofMillis(1), "fail");
+            setTimer(client, "rent", Duration.ofMillis(1), "fail");
         }
         Eventually.holds(
                 "the timer fails", () -> run("timer", "list", "--dir", dir).contains("FAILED"));
@@ -264,5 +265,10 @@ class TimerLedgerTest {
             in.transferTo(out);
         }
         return jar;
+    }
+
+    private static void setTimer(PbftClient client, String name, Duration after, String operation) {
+        new ServiceClient<>(client, Timer.SERVICE.named(ESCROW.name()))
+                .call(new Timer.Set(name, after, ESCROW.operations().encode(operation)));
     }
 }

@@ -22,6 +22,7 @@ import io.pbft.replica.server.disk.BackupFile;
 import io.pbft.replica.server.net.FreePorts;
 import io.pbft.support.cluster.KnownEras;
 import io.pbft.support.text.Json;
+import java.io.ByteArrayInputStream;
 import java.io.DataInputStream;
 import java.io.IOException;
 import java.io.OutputStream;
@@ -109,9 +110,7 @@ class ReconfiguredClusterIT {
     }
 
     private static BackupFile.Header head(int era) throws IOException {
-        try (DataInputStream in = new DataInputStream(Files.newInputStream(backup(era)))) {
-            return BackupFile.readHeader(in);
-        }
+        return BackupFile.readHeader(new DataInputStream(new ByteArrayInputStream(Files.readAllBytes(backup(era)))));
     }
 
     @Test
@@ -204,7 +203,7 @@ class ReconfiguredClusterIT {
         assertThat(run("verify", "--config", config(0), receipt).out()).contains("put \"k\" \"\\x1b[2J\"");
         String document =
                 run("verify", "--config", config(1), "--json", receipt).out();
-        assertThat(Json.parse(document).get("operation").asText()).isEqualTo("put \"k\" \"\033[2J\"");
+        assertThat(Json.parse(document).get("operation").asText()).isEqualTo("put \"k\" \"\\x1b[2J\"");
         run("verify", "--config", dir.resolve("cluster.json"), temp.resolve("0.receipt"));
 
         Path withoutHistory = Files.copy(receipt, temp.resolve("alone.receipt"));

@@ -63,13 +63,11 @@ class VoterLedgerIT {
         for (int id = 0; id < 3; id++) {
             replicas.start(dir, id, new KvStateMachine());
         }
-        assertThat(CommandRun.of("params", "set", "--dir", dir, "ledger=1").err())
-                .contains("replica 3 does not respond");
         try (PbftProcess killed = startLastReplica()) {
             CommandRun enable =
                     CommandRun.of("params", "set", "--dir", dir, "ledger=1", "checkpointInterval=4", "window=16");
             assertThat(enable.exit()).as(enable.err() + killed.err()).isZero();
-            assertThat(enable.err()).contains("releases before 0.4.0");
+            assertThat(enable.err()).contains("cannot be disabled again");
             write(10);
         }
         assertThat(CommandRun.of("params", "set", "--dir", dir, "ledger=0").err())

@@ -217,10 +217,9 @@ class LongHistoryTest {
     }
 
     @Test
-    void backupWithFewProofsKeepsTheEarlierFormatAndReportsItsGap() throws IOException {
+    void backupWithFewProofsReportsItsGap() throws IOException {
         byte[] file = backupHead(10);
 
-        assertThat(file["PBFTBKUP".length()]).isEqualTo((byte) 2);
         assertThat(BackupHeaders.earliestEra(readHead(file))).isEqualTo(ERAS - 10);
     }
 

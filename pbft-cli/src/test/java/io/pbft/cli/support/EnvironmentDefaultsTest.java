@@ -3,13 +3,9 @@ package io.pbft.cli.support;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.pbft.cli.Main;
-import java.io.IOException;
-import java.nio.file.Files;
-import java.nio.file.Path;
 import java.util.List;
 import java.util.Map;
 import org.junit.jupiter.api.Test;
-import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 import picocli.CommandLine;
@@ -30,13 +26,6 @@ class EnvironmentDefaultsTest {
         Map<String, String> variables = Map.of("PBFT_ADMIN", "[::1]:9700", "PBFT_ADMIN_KEY", "admin.pem");
         assertThat(admin("replica", variables)).isEqualTo("[::1]:9700");
         assertThat(admin("config", variables)).isEqualTo("admin.pem");
-    }
-
-    @Test
-    void keyFileInPbftAdminStillWorksAndIsNotReadAsAnAddress(@TempDir Path temp) throws IOException {
-        String file = Files.createFile(temp.resolve("key.pem")).toString();
-        assertThat(admin("replica", Map.of("PBFT_ADMIN", file))).isNull();
-        assertThat(admin("config", Map.of("PBFT_ADMIN", file))).isEqualTo(file);
     }
 
     @ParameterizedTest

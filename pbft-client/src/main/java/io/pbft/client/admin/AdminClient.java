@@ -143,10 +143,7 @@ public final class AdminClient implements AutoCloseable {
         new ClientChanges(connection).rotateKey(clientId, key);
     }
 
-    /**
-     * Permanently revokes a client's access and cancels its timers. If a replica runs a release before 0.3.0, the timers remain
-     * and a warning is logged. Repeat the call after the upgrade.
-     */
+    /** Permanently revokes a client's access and cancels its timers. */
     public void revokeClient(int clientId) {
         new ClientChanges(connection).revoke(clientId, false);
     }
@@ -194,8 +191,7 @@ public final class AdminClient implements AutoCloseable {
 
     /**
      * Limits the state's size, and waits until the replicas have measured it. Operations that would grow the state beyond the
-     * limit then fail. In a cluster that was created before 0.4.0, the first change of a setting needs every replica to be
-     * reachable and upgraded.
+     * limit then fail.
      *
      * @param limitBytes the limit, which may be below the current size, or 0 to remove it
      */
@@ -238,8 +234,7 @@ public final class AdminClient implements AutoCloseable {
 
     /**
      * Adds a replica to the pending membership change, and returns without waiting. The change takes effect once all of its new
-     * replicas have started and copied the state. Clients of release 0.1.0 do not follow membership changes, so upgrade them
-     * first.
+     * replicas have started and copied the state.
      *
      * @param joining the new replica, with an ID that no member or joining replica has
      * @see #awaitMembers
@@ -314,9 +309,8 @@ public final class AdminClient implements AutoCloseable {
     }
 
     /**
-     * Replaces the administrators with a charter, and returns once that is committed. This cannot be undone. Every replica
-     * must be reachable and run release 0.4.0 or later. Upgrade all clients and recovery agents first, because earlier
-     * releases cannot follow later eras. Afterwards, connect with {@link #connectAsOperator}.
+     * Replaces the administrators with a charter, and returns once that is committed. This cannot be undone.
+     * Afterwards, connect with {@link #connectAsOperator}.
      *
      * @param organizations the parties, with new keys, who together must own every replica
      */

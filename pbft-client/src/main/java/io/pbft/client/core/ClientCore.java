@@ -185,8 +185,8 @@ public final class ClientCore {
             onAbandon(abandon.ticket(), out);
         } else if (input instanceof Input.ConnectionChanged connection) {
             onConnection(connection.replica(), connection.up(), out);
-        } else if (input instanceof Input.HandshakeCompleted handshake) {
-            reads.onHandshake(handshake.replica(), handshake.monotonicReads());
+        } else if (input instanceof Input.HandshakeCompleted) {
+            reads.onHandshake();
         } else if (input instanceof Input.SessionStarted started) {
             onSessionStarted(started, out);
         } else if (input instanceof Input.MembershipChanged next) {

@@ -1,7 +1,6 @@
 package io.pbft.client.core;
 
 import io.pbft.crypto.Bytes;
-import io.pbft.protocol.Limits;
 import java.util.TreeMap;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
@@ -15,7 +14,7 @@ import org.jspecify.annotations.Nullable;
  * That replica must not have returned to an earlier state, which has two possible causes:
  *
  * <ul>
- *   <li>A rollback. Replicas that announce monotonic reads do not reply until they have executed the batches again.
+ *   <li>A rollback. A replica does not reply until it has executed the batches again.
  *   <li>A restart. The client then sees a handshake, and uses no queries until a later fast read has completed. That read
  *       proves that a running correct replica has reached everything that was executed before the restart.
  * </ul>
@@ -25,7 +24,6 @@ final class ImmediateReads {
     private final ReplicaTracker replicas;
     private final ResultBufferBudget resultBuffers;
     private final TreeMap<Long, ReadInFlight> inFlight = new TreeMap<>();
-    private final boolean[] monotonic = new boolean[Limits.REPLICAS_MAX];
 
     /** Whether a fast read that started after the last {@link #reset} has completed. */
     private boolean fastReadCompleted;
@@ -43,10 +41,6 @@ final class ImmediateReads {
         this.resultBuffers = resultBuffers;
     }
 
-    void setMonotonic(int replica, boolean announced) {
-        monotonic[replica] = announced;
-    }
-
     /** Discards all queries, because a replica may have restarted or the members have changed. */
     void reset(long lastNonce) {
         inFlight.values().forEach(ReadInFlight::releaseBuffers);
@@ -59,7 +53,7 @@ final class ImmediateReads {
     boolean isUseful(long tick) {
         return tick <= usefulUntilTick
                 && fastReadCompleted
-                && replicas.members().ids().stream().allMatch(id -> monotonic[id] && replicas.isConnected(id));
+                && replicas.members().ids().stream().allMatch(replicas::isConnected);
     }
 
     /** @param fullResultReplica the fast read's choice, which is -1 if results are small */

@@ -84,12 +84,8 @@ public sealed interface Input {
     /** Ends a subscription. No further effects are emitted for it. */
     record Unsubscribe(long ticket) implements SubscriptionInput {}
 
-    /**
-     * The handshake of a new connection, which may lead to a new process. It precedes all messages on that connection.
-     *
-     * @param monotonicReads whether the process promises to answer no read from an earlier state than it has reached
-     */
-    record HandshakeCompleted(int replica, boolean monotonicReads) implements Input {}
+    /** The handshake of a new connection, which may lead to a new process. It precedes all messages on that connection. */
+    record HandshakeCompleted() implements Input {}
 
     /** A verified message from a replica. */
     record Received(Verified<?> message) implements Input {}

@@ -293,8 +293,7 @@ final class UnorderedReads {
                 });
     }
 
-    void onHandshake(int replica, boolean monotonicReads) {
-        immediateReads.setMonotonic(replica, monotonicReads);
+    void onHandshake() {
         immediateReads.reset(lastNonce);
     }
 

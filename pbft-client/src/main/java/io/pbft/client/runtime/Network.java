@@ -16,8 +16,8 @@ public interface Network extends AutoCloseable {
         /** Reports the era that a replica announced in its handshake, before the connection is reported as up. */
         public default void onEraAnnounced(int replica, long era) {}
 
-        /** Reports each handshake, with the replica's promise about reads, before any frame of that connection. */
-        default void onHandshake(int replica, boolean monotonicReads) {}
+        /** Reports each handshake before any frame of that connection. */
+        default void onHandshake() {}
 
         /** Reports a new measurement of the round trip to a replica. */
         default void onRoundTrip(int replica, int millis) {}

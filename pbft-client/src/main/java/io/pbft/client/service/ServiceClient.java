@@ -13,8 +13,6 @@ import io.pbft.protocol.Emitted;
 import io.pbft.protocol.Place;
 import io.pbft.protocol.service.Bundle;
 import io.pbft.protocol.service.Service;
-import io.pbft.protocol.service.Timer;
-import java.time.Duration;
 import java.time.Instant;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
@@ -81,28 +79,6 @@ public final class ServiceClient<Q, R> {
      */
     public List<R> queryAll(List<Q> queries) {
         return runBundle(queries, bundle -> client.query(bundle, ReadMode.FAST_RESULT_ONLY));
-    }
-
-    /**
-     * Schedules an operation of this client, and replaces its timer of that name. The service must be wrapped in the {@code
-     * Timers} layer, which a pinned jar does in its provider.
-     *
-     * @deprecated Call an operation whose handler sets a timer with {@code Transaction.setTimer}.
-     */
-    @Deprecated(since = "0.7.0")
-    public Timer.Standing setTimer(String name, Duration after, Q operation) {
-        return timers().call(new Timer.Set(name, after, service.operations().encode(operation)));
-    }
-
-    /**
-     * Returns a client for the {@code Timers} layer around this service, which queries and cancels timers.
-     *
-     * @deprecated Let the service manage its own timers with {@code Transaction.timers}.
-     */
-    @Deprecated(since = "0.7.0")
-    public ServiceClient<Timer, Timer.Standing> timers() {
-        return new ServiceClient<>(
-                client, service.name().isEmpty() ? Timer.SERVICE : Timer.SERVICE.named(service.name()));
     }
 
     /**

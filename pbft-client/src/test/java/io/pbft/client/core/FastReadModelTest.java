@@ -52,7 +52,6 @@ class FastReadModelTest {
         final Map<ReadRequest, Long> waitingForSeq = new LinkedHashMap<>();
         final ArrayDeque<Runnable> toClient = new ArrayDeque<>();
         boolean byzantine;
-        boolean monotonic;
 
         /** The percentage of the opportunities to commit or execute that this replica uses. */
         int speed;
@@ -85,10 +84,8 @@ class FastReadModelTest {
             for (int id = 0; id < quorum.replicas(); id++) {
                 Replica replica = new Replica();
                 replica.byzantine = id < quorum.faulty();
-                replica.monotonic = replica.byzantine || seed % 4 != 0;
                 replica.speed = id == quorum.faulty() ? 100 : 5 + random.nextInt(60);
                 replicas.add(replica);
-                reads.onHandshake(id, replica.monotonic);
                 tracker.recordRoundTrip(id, 80);
             }
         }
@@ -100,7 +97,7 @@ class FastReadModelTest {
             if (choice < 160 / replicas.size()) {
                 startRead();
             } else if (choice >= 40 && choice < 40 + seed % 5) {
-                restart(id, replica);
+                restart(replica);
             } else if (choice >= 44 && choice < 44 + seed % 7) {
                 replica.executed = Math.max(0, replica.executed - random.nextInt(8));
             } else if (choice < 300) {
@@ -110,8 +107,7 @@ class FastReadModelTest {
                 }
             } else if (choice < 650 && !replica.requests.isEmpty()) {
                 ReadRequest request = replica.requests.remove();
-                long required = Math.max(
-                        replica.monotonic ? replica.executedByProcess : 0, request.upToDate() ? replica.commitSent : 0);
+                long required = Math.max(replica.executedByProcess, request.upToDate() ? replica.commitSent : 0);
                 replica.waitingForSeq.put(request, replica.byzantine ? 0 : required);
             } else if (choice >= 650 && !replica.toClient.isEmpty()) {
                 replica.toClient.remove().run();
@@ -126,11 +122,11 @@ class FastReadModelTest {
             });
         }
 
-        private void restart(int id, Replica replica) {
+        private void restart(Replica replica) {
             replica.executed = Math.max(0, replica.executed - random.nextInt(8));
             replica.executedByProcess = replica.executed;
             replica.waitingForSeq.clear();
-            replica.toClient.add(() -> reads.onHandshake(id, replica.monotonic));
+            replica.toClient.add(reads::onHandshake);
         }
 
         /** Byzantine replicas vote for everything. A replica may execute a batch without having voted for it. */

@@ -421,14 +421,6 @@ public sealed interface Action {
             return confirmsOutcomes;
         }
 
-        /** Keeps the text that {@code pbft ledger show --json} printed in release 0.6.0. */
-        @Override
-        public String toString() {
-            return "ChangeJar[next=" + next + ", replaced=" + replaced + ", limits=" + limits
-                    + (minSteps == 0 ? "" : ", minSteps=" + minSteps)
-                    + (confirmsOutcomes ? "]" : ", confirmsOutcomes=false]");
-        }
-
         /** Returns the version that must have been active last, unless the service is new. */
         public int previousVersion() {
             return next.isRetired() ? next.version() : next.version() - 1;

@@ -76,7 +76,7 @@ public enum Feature {
         this(release, "");
     }
 
-    /** @param reportedName the name that clients look for in a replica's status. A feature with a level needs none */
+    /** @param reportedName the name that clients of release 0.9.0 look for in a replica's status */
     Feature(Release release, String reportedName) {
         this.release = release;
         this.reportedName = reportedName;
@@ -88,10 +88,6 @@ public enum Feature {
                 .map(feature -> feature.reportedName)
                 .filter(name -> !name.isEmpty())
                 .toList();
-    }
-
-    public boolean isReportedIn(List<String> reportedNames) {
-        return !reportedName.isEmpty() && reportedNames.contains(reportedName);
     }
 
     public Release release() {

@@ -18,20 +18,9 @@ import java.util.TreeMap;
  *
  * @param serving whether the replica is a member, is neither halted nor stuck, and is connected to a quorum
  * @param services the installed versions of each versioned service, by name
- * @param managesTimers whether the replica's build can list and cancel timers
- * @param settingsRevision the revision of the cluster's settings, or {@link #NO_SETTINGS} if the build lacks them
- * @param features the optional features that the replica's build supports
  * @param serviceReport the active services, and the pinned jars that the replica holds
  */
-public record ReplicaSummary(
-        boolean serving,
-        Map<String, List<Integer>> services,
-        boolean managesTimers,
-        long settingsRevision,
-        List<String> features,
-        ServiceReport serviceReport) {
-    public static final long NO_SETTINGS = -1;
-
+public record ReplicaSummary(boolean serving, Map<String, List<Integer>> services, ServiceReport serviceReport) {
     private static final byte QUERY_CODE = 64;
     private static final byte REPLY_CODE = 65;
     private static final int HEADER_BYTES = 1 + Long.BYTES;
@@ -41,7 +30,6 @@ public record ReplicaSummary(
 
     public ReplicaSummary {
         services = Collections.unmodifiableMap(new TreeMap<>(services));
-        features = List.copyOf(features);
     }
 
     /** Encodes a status query. */
@@ -74,18 +62,11 @@ public record ReplicaSummary(
         boolean serving = !status.hasNonNull("halted")
                 && !status.path("concerns").findValuesAsText("kind").contains("DISK_STALLED")
                 && !NOT_SERVING_STATES.contains(status.path("state").asText());
-        List<String> features = new ArrayList<>();
-        reply.path("versions").path("features").forEach(feature -> features.add(feature.asText()));
-        boolean managesTimers = Feature.TIMER_ADMINISTRATION.isReportedIn(features);
-        long settingsRevision = reply.path("settings").path("revision").asLong(NO_SETTINGS);
-        return Optional.of(new ReplicaSummary(
-                serving, services(reply.path("versions")), managesTimers, settingsRevision, features, report));
+        return Optional.of(new ReplicaSummary(serving, services(reply.path("versions")), report));
     }
 
     private static Map<String, List<Integer>> services(JsonNode versions) {
         Map<String, List<Integer>> services = new TreeMap<>();
-        // Release 0.2.0 reports at most one service, in separate fields.
-        services.put(versions.path("service").asText(""), parseInts(versions.path("releases")));
         versions.path("services")
                 .properties()
                 .forEach(entry -> services.put(entry.getKey(), parseInts(entry.getValue())));

@@ -13,14 +13,15 @@ import java.time.Duration;
  * as a lease, whose operation runs if the client stops renewing it.
  *
  * <pre>{@code
- * bank.setTimer("rent", Duration.ofDays(30), new Transfer("alice", "bob", 5));
- * bank.timers().call(new Timer.Cancel("rent"));
+ * ServiceClient<Timer, Timer.Standing> timers = new ServiceClient<>(client, Timer.SERVICE.named("bank"));
+ * timers.call(new Timer.Set("rent", Duration.ofDays(30), encodedTransfer));
+ * timers.call(new Timer.Cancel("rent"));
  * }</pre>
  */
 public sealed interface Timer {
     /**
      * Addresses a {@code Timers} layer around all services. To address the layer inside a named service, such as a pinned jar,
-     * use {@code setTimer} and {@code timers} of that service's client.
+     * use {@code SERVICE.named(name)}.
      */
     @SuppressWarnings("deprecation") // These results are replicated, so their format cannot change.
     Service<Timer, Standing> SERVICE =

@@ -17,9 +17,7 @@ class ReplicaSummaryTest {
     }
 
     @Test
-    void readsServicesInBothFormats() {
-        assertThat(decode(NORMAL + ",'versions':{'service':'bank','releases':[1,2]}}", 7))
-                .contains(summary(true, Map.of("bank", List.of(1, 2))));
+    void readsServicesAndDropsInvalidNames() {
         assertThat(decode(NORMAL + ",'versions':{'service':'','services':{'a':[1],'b':[2],'\\u001b':[3]}}}", 7))
                 .contains(summary(true, Map.of("a", List.of(1), "b", List.of(2))));
     }
@@ -44,6 +42,6 @@ class ReplicaSummaryTest {
     }
 
     private static ReplicaSummary summary(boolean serving, Map<String, List<Integer>> services) {
-        return new ReplicaSummary(serving, services, false, ReplicaSummary.NO_SETTINGS, List.of(), ServiceReport.NONE);
+        return new ReplicaSummary(serving, services, ServiceReport.NONE);
     }
 }

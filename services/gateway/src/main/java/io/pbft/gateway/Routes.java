@@ -163,7 +163,7 @@ public final class Routes {
         List<String> keyHeaders = exchange.request.headers().getAll("Idempotency-Key");
         List<String> key = ordered && !keyHeaders.isEmpty() ? IdempotencyKeys.spellings(keyHeaders) : List.of();
         boolean json = isJson(exchange);
-        Consumer<Answer> respond = answer -> respond(exchange, answer, parameters, type);
+        Consumer<Answer> respond = answer -> respond(exchange, answer, parameters);
         exchange.readBody(
                 Payloads.bytesMax(prefix),
                 body -> run(exchange, () -> {
@@ -177,16 +177,12 @@ public final class Routes {
                 }));
     }
 
-    private void respond(Exchange exchange, Answer answer, Map<String, String> parameters, String type) {
+    private void respond(Exchange exchange, Answer answer, Map<String, String> parameters) {
         ObjectNode document = answer.toJson(style(parameters));
         Optional<Receipt> receipt = answer.receipt();
         if (receipt.isEmpty() || !"true".equals(parameters.get("receipt"))) {
             exchange.send(answer.kind().status, document);
             return;
-        }
-        if (type.isEmpty()) {
-            // Release 0.5.0 has this route, and its verify_receipt.py rejects unknown fields.
-            document.remove("code");
         }
         document.put("receipt", receipt.get().encode().toByteArray());
         long fromEra = Long.parseLong(parameters.getOrDefault("fromEra", "0"));

@@ -150,7 +150,7 @@ final class ClientProcess {
         // The handshake is reported as late as the transport may report it: just before a new process's first message.
         Long startCount = world.processStartCount(parcel.from());
         if (parcel.from().isReplica() && !startCount.equals(startCountAtHandshake.put(parcel.from(), startCount))) {
-            step(new Input.HandshakeCompleted(parcel.from().index(), true));
+            step(new Input.HandshakeCompleted());
         }
         linkMeter.onMessage(
                 parcel.from(),

@@ -69,8 +69,7 @@ public final class EraHistoryQuery implements FrameHandler {
     }
 
     /**
-     * Writes the proofs to {@code file}, as one {@link EraProofChain} answer if they fit and otherwise as an {@link
-     * EraHistory}. Returns false and leaves no file if no replica supplies them.
+     * Writes the proofs to {@code file}, as an {@link EraHistory}. Returns false and leaves no file if no replica supplies them.
      *
      * @param trusted the configuration from which the proofs are verified. Earlier proofs are saved without verification
      * @param timeout the longest wait for one response
@@ -129,11 +128,6 @@ public final class EraHistoryQuery implements FrameHandler {
             proven = EraProofChain.verifyChain(proven, page, new Ed25519()).provenConfig();
             if (era == before || proven.era().number() < Math.min(era, toEra)) {
                 return false;
-            }
-            if (before == fromEra && era >= toEra) {
-                // Earlier releases read only this form.
-                out.write(frame.toByteArray());
-                return true;
             }
             EraHistory.write(out, page);
             requestProofs(replica, era);

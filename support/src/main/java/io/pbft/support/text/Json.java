@@ -68,13 +68,9 @@ public final class Json {
         }
     }
 
-    /** Formats bytes for people: like {@link #quote}, but on one line and with control characters escaped. */
+    /** Formats bytes for people, as quoted text on one line with escapes, or in hexadecimal if they are not UTF-8. */
     public static String quoteForTerminal(Bytes bytes) {
-        return TerminalText.escapeLine(quote(bytes));
-    }
-
-    /** Returns the bytes as quoted text, or in hexadecimal if they are not UTF-8. */
-    public static String quote(Bytes bytes) {
-        return tryDecodeUtf8(bytes).map(text -> '"' + text + '"').orElse("0x" + bytes.toHex());
+        return TerminalText.escapeLine(
+                tryDecodeUtf8(bytes).map(text -> '"' + text + '"').orElse("0x" + bytes.toHex()));
     }
 }

@@ -40,7 +40,7 @@ class PackageOrderTest {
                     "io.pbft.simulator",
                     "world linear workload model node check adversary byzantine attack minimize summary report junit"),
             entry("io.pbft.support", "text cluster jar"),
-            entry("io.pbft.audit", "legacy history ledger observer determinism trial"),
+            entry("io.pbft.audit", "history ledger observer determinism trial"),
             entry("io.pbft.transport", "dial discovery"),
             entry("io.pbft.etcd", "api codec store core wire rpc server"),
             entry("io.pbft.guest", "cpu linux wire image machine front"));

@@ -6,11 +6,8 @@ import io.pbft.protocol.ClusterConfig;
 import io.pbft.protocol.governance.Charter;
 import io.pbft.protocol.governance.Organization;
 import io.pbft.protocol.membership.AdminResult;
-import io.pbft.protocol.membership.Feature;
 import io.pbft.protocol.membership.Plan;
-import io.pbft.protocol.membership.ReplicaSummary;
 import java.util.List;
-import java.util.Map;
 
 /** Replaces the administrators of a running cluster with a charter. */
 public final class CharterAdoption {
@@ -33,7 +30,6 @@ public final class CharterAdoption {
         ClusterConfig active = connection.activeConfig(status);
         Plan plan = buildPlan(active, threshold, organizations);
         plan.charter().keys().forEach(key -> connection.requireUnusedKey(key, registry));
-        requireSupport(active);
         if (!dryRun) {
             connection.submitPlan(plan, registry);
         }
@@ -52,22 +48,6 @@ public final class CharterAdoption {
                     .withCharter(Charter.adopted(active.clusterId(), threshold, organizations));
         } catch (IllegalArgumentException e) {
             throw new AdminException(Reason.INVALID_REQUEST, "cannot adopt the charter: " + e.getMessage(), e);
-        }
-    }
-
-    /** An earlier release rejects the batch with the plan and any state that contains it, so it stops without diverging. */
-    private void requireSupport(ClusterConfig active) {
-        Map<Integer, ReplicaSummary> summaries = connection.replicaSummaries(active);
-        List<Integer> unready = active.era().members().ids().stream()
-                .filter(id -> summaries.get(id) == null
-                        || !Feature.CHARTER.isReportedIn(summaries.get(id).features()))
-                .toList();
-        if (!unready.isEmpty()) {
-            throw new AdminException(
-                    Reason.UNSAFE,
-                    "cannot adopt a charter: replicas " + unready
-                            + " are offline or run a release before 0.4.0. Upgrade and start them, then"
-                            + " retry. Nothing was changed");
         }
     }
 }

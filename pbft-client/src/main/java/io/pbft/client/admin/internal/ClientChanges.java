@@ -82,7 +82,7 @@ public final class ClientChanges {
                 : new Result(id, client.configuration(), false);
         if (!dryRun) {
             // Also for a client that is already revoked, so that repeating an interrupted call completes it.
-            new TimerChanges(connection).cancelAfterRevocation(id);
+            new TimerChanges(connection).cancel(id, "");
         }
         return result;
     }

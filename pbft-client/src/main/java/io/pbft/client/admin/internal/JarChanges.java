@@ -19,8 +19,8 @@ import java.util.Optional;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Reads the active services, and adds, upgrades and retires those with pinned jars. It reads the replicas' status instead of
- * ordering a query, because release 0.4.0 rejects every batch with an operation that it does not know.
+ * Reads the active services, and adds, upgrades and retires those with pinned jars. It reads the replicas' status, because
+ * no administrative operation lists the services.
  */
 public final class JarChanges {
     private final AdminConnection connection;
@@ -69,7 +69,6 @@ public final class JarChanges {
         return activation(jar).withLimits(limits);
     }
 
-    /** Replicas of release 0.5.0 cannot decode limits. */
     void requireLimitsActive(JarVersion jar) {
         if (featureLevel() < Feature.WORK_LIMITS.release().generation()) {
             throw new AdminException(
@@ -80,7 +79,7 @@ public final class JarChanges {
         }
     }
 
-    /** Returns the change unless it has an option that the cluster's level lacks, which earlier releases cannot decode. */
+    /** Returns the change unless it has an option that the cluster's level lacks. */
     public static Action.ChangeJar requireSupported(Action.ChangeJar change, int level) {
         if (!change.confirmsOutcomes() && level < Feature.JAR_LEVELS.release().generation()) {
             throw new AdminException(
@@ -155,7 +154,7 @@ public final class JarChanges {
         }
         ServiceReport report = summary.serviceReport();
         if (!report.hostsJars()) {
-            return Optional.of("runs a release before 0.5.0, or a state machine without Services.withJars");
+            return Optional.of("runs a state machine without Services.withJars");
         }
         if (!next.isRetired() && !report.jars().contains(Entry.of(next))) {
             return Optional.of("lacks the jar");

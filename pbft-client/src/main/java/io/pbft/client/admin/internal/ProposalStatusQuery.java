@@ -18,7 +18,7 @@ import java.util.Optional;
 
 /**
  * Determines a proposal's status by submitting it without approvals. Replicas check for repetition, expiry and staleness
- * before they count approvals, so the reason for the rejection reveals the status, also in release 0.4.0.
+ * before they count approvals, so the reason for the rejection reveals the status.
  */
 public record ProposalStatusQuery(AdminConnection connection, Proposal proposal) {
     /** Each configuration costs one request, and proactive recovery adds configurations forever. */
@@ -29,7 +29,7 @@ public record ProposalStatusQuery(AdminConnection connection, Proposal proposal)
         // These reads precede the verdict. Otherwise, a concurrent execution would make the proposal appear stale, and
         // a concurrent cancellation would make it appear executed.
         ClusterConfig active = connection.activeConfig(connection.eraStatus());
-        new Proposals(connection).requireSupport(active, proposal);
+        new ReservationQueries(connection).requireSupport(proposal);
         boolean sameCharter = active.charter().id().equals(proposal.charterId());
         boolean outdated = sameCharter && isOutdated();
         Proposal.Approved unapproved = new Proposal.Approved(proposal, List.of());

@@ -18,7 +18,6 @@ import io.pbft.protocol.membership.AdminResult;
 import io.pbft.protocol.membership.AdminResult.Verdict;
 import io.pbft.protocol.membership.Change.Approval;
 import io.pbft.protocol.membership.EraConfig;
-import io.pbft.protocol.membership.Feature;
 import io.pbft.protocol.membership.Registration;
 import java.security.SecureRandom;
 import java.time.Duration;
@@ -116,7 +115,7 @@ public final class Proposals {
         }
         Proposal.Approved approved = new Proposal.Approved(proposal, approvals);
         ProposalErrors.requireSignatures(active.charter(), approved);
-        requireSupport(active, proposal);
+        new ReservationQueries(connection).requireSupport(proposal);
         if (active.charter().judge(active.clusterId(), approved) == Verdict.DONE) {
             requireApplicable(active, proposal);
             requireSafe(active, proposal);
@@ -169,27 +168,6 @@ public final class Proposals {
             }
         } catch (IllegalArgumentException e) {
             throw new AdminException(Reason.INVALID_REQUEST, "cannot apply the proposal: " + e.getMessage(), e);
-        }
-    }
-
-    /** Release 0.4.0 cannot decode such a proposal. Up to f replicas may stop, so that no organization gains a veto. */
-    void requireSupport(ClusterConfig active, Proposal proposal) {
-        new ReservationQueries(connection).requireSupport(proposal);
-        if (!proposal.needsExtendedCharter()) {
-            return;
-        }
-        List<Integer> unready = new ArrayList<>(active.era().members().ids());
-        connection.replicaSummaries(active).forEach((id, summary) -> {
-            if (summary.serving() && Feature.EXTENDED_CHARTER.isReportedIn(summary.features())) {
-                unready.remove(id);
-            }
-        });
-        if (unready.size() > active.quorum().faulty()) {
-            throw new AdminException(
-                    Reason.UNSAFE,
-                    "cannot submit the proposal, because replicas " + unready
-                            + " are offline or run a release before 0.5.0. Upgrade and start them, then retry."
-                            + " Nothing was changed");
         }
     }
 

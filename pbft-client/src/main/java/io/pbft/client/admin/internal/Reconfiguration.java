@@ -11,10 +11,8 @@ import io.pbft.protocol.Quorum;
 import io.pbft.protocol.governance.Proposal;
 import io.pbft.protocol.membership.AdminResult;
 import io.pbft.protocol.membership.AdminResult.Verdict;
-import io.pbft.protocol.membership.Feature;
 import io.pbft.protocol.membership.Plan;
 import io.pbft.protocol.membership.RecoveryPolicy;
-import io.pbft.protocol.membership.ReplicaSummary;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Comparator;
@@ -36,14 +34,8 @@ public final class Reconfiguration {
 
     /** Receives the progress of a change, on the calling thread. */
     public interface Listener {
-        /** Called after the checks have passed, also in a dry run, if the replicas or their keys are going to change. */
-        default void membersWillChange() {}
-
         /** Called after the checks have passed, also in a dry run, if the change enables the ledger. */
         default void ledgerWillStart() {}
-
-        /** Called before a change that sets a preferred primary. */
-        default void primaryWillBePreferred() {}
 
         /** Called after each step that the replicas accepted. */
         default void configChanged(ClusterConfig config) {}
@@ -339,71 +331,27 @@ public final class Reconfiguration {
         }
         requirePendingApproved(registry);
         Plan plan = buildPlan(eraStatus.number() + 1, currentConfig.replicas(), replicas, parameters);
-        if (!replicas.equals(currentConfig.replicas())) {
-            listener.membersWillChange();
-        }
         if (parameters.ledger() != currentConfig.parameters().ledger()) {
             requireLedgerMayStart(parameters);
             listener.ledgerWillStart();
         }
         int preferred = parameters.preferredPrimary();
         if (parameters.hasPreferredPrimary()
-                && preferred != currentConfig.parameters().preferredPrimary()) {
-            if (replicas.stream().noneMatch(replica -> replica.id() == preferred)) {
-                throw new AdminException(
-                        Reason.INVALID_REQUEST,
-                        "cannot prefer replica " + preferred + " as the primary, because it is not a member");
-            }
-            if (!currentConfig.parameters().hasPreferredPrimary()) {
-                requireUpgradedReplicas("prefer a primary");
-                listener.primaryWillBePreferred();
-            }
-        }
-        if (hasUnagreedFeature(currentConfig, eraStatus.plan().map(Plan.Approved::plan))) {
-            requireUpgradedReplicas("apply the ledger or preferredPrimary setting that was added to cluster.json");
+                && preferred != currentConfig.parameters().preferredPrimary()
+                && replicas.stream().noneMatch(replica -> replica.id() == preferred)) {
+            throw new AdminException(
+                    Reason.INVALID_REQUEST,
+                    "cannot prefer replica " + preferred + " as the primary, because it is not a member");
         }
         return plan;
     }
 
-    /**
-     * Returns whether the local configuration enables a feature of release 0.4.0 that the cluster has not agreed on.
-     * The next plan copies the local parameters, so an edited file would otherwise skip the check for earlier releases.
-     */
-    static boolean hasUnagreedFeature(ClusterConfig local, Optional<Plan> agreed) {
-        return needsUpgradedReplicas(local.parameters())
-                && !Feature.SETTINGS.isInitialIn(local.clusterId())
-                && agreed.filter(plan -> needsUpgradedReplicas(plan.parameters()))
-                        .isEmpty();
-    }
-
-    private static boolean needsUpgradedReplicas(ProtocolParameters parameters) {
-        return parameters.hasLedger() || parameters.hasPreferredPrimary();
-    }
-
-    private void requireLedgerMayStart(ProtocolParameters next) {
+    private static void requireLedgerMayStart(ProtocolParameters next) {
         if (!next.hasLedger()) {
             throw new AdminException(
                     Reason.INVALID_REQUEST,
                     "cannot disable the ledger, because its history would no longer be complete. Prune it if "
                             + "it is too large");
-        }
-        requireUpgradedReplicas("enable the ledger");
-    }
-
-    /** A replica of a release before 0.4.0, which reports no settings, could not decode the plan and would diverge. */
-    private void requireUpgradedReplicas(String action) {
-        Map<Integer, ReplicaSummary> summaries = connection.replicaSummaries(currentConfig);
-        for (ReplicaInfo replica : currentConfig.replicas()) {
-            ReplicaSummary summary = summaries.get(replica.id());
-            if (summary == null || summary.settingsRevision() == ReplicaSummary.NO_SETTINGS) {
-                throw new AdminException(
-                        Reason.UNSAFE,
-                        "cannot " + action + ", because replica " + replica.id()
-                                + (summary == null
-                                        ? " does not respond. Start it"
-                                        : " runs an earlier release. Upgrade it")
-                                + " and retry. Nothing was changed");
-            }
         }
     }
 

@@ -90,10 +90,7 @@ public final class ServiceActivation {
                 // A replica that is already out of service leaves no margin for a replica without the version.
                 problems.add(name + " is not serving requests");
             } else if (installed == null) {
-                problems.add(name
-                        + (service.equals(FeatureLevel.SERVICE)
-                                ? " runs a release before 0.6.0"
-                                : " has " + describe(summary.services())));
+                problems.add(name + " has " + describe(summary.services()));
             } else {
                 IntStream.rangeClosed(after + 1, last)
                         .filter(version -> !installed.contains(version))

@@ -4,67 +4,29 @@ import io.pbft.client.admin.AdminException;
 import io.pbft.client.admin.AdminException.Reason;
 import io.pbft.protocol.BuiltInService;
 import io.pbft.protocol.ClientQuota;
-import io.pbft.protocol.ClusterConfig;
 import io.pbft.protocol.ClusterSettings;
 import io.pbft.protocol.membership.AdminOperation;
 import io.pbft.protocol.membership.AdminResult;
-import io.pbft.protocol.membership.Feature;
 import io.pbft.protocol.membership.QuotaChange;
-import io.pbft.protocol.membership.ReplicaSummary;
 import io.pbft.protocol.membership.SettingsChange;
 import java.util.ArrayList;
 import java.util.EnumSet;
 import java.util.List;
-import java.util.Map;
 import java.util.Set;
 
-/**
- * Reads and changes the cluster's settings and the clients' quotas.
- *
- * <p>Replicas before 0.4.0 reject every batch with such an operation, and halt when they fetch a state with settings. The
- * first change therefore requires every replica to report a later release. Subsequent changes do not, so that an offline
- * or faulty replica cannot prevent administrators from raising the limit.
- */
+/** Reads and changes the cluster's settings and the clients' quotas. */
 public final class SettingsChanges {
 
     private final AdminConnection connection;
 
-    /** The replicas that may run an earlier release. */
-    private final List<Integer> possiblyOutdatedReplicas;
-
     public SettingsChanges(AdminConnection connection) {
         this.connection = connection;
-        if (connection.cluster().charter().exists()
-                || Feature.SETTINGS.isInitialIn(connection.cluster().clusterId())) {
-            this.possiblyOutdatedReplicas = List.of();
-        } else {
-            ClusterConfig active = connection.activeConfig(connection.eraStatus());
-            this.possiblyOutdatedReplicas = possiblyOutdatedReplicas(
-                    active.era().members().ids(),
-                    connection.replicaSummaries(active),
-                    active.quorum().faulty());
-        }
-    }
-
-    static List<Integer> possiblyOutdatedReplicas(
-            List<Integer> members, Map<Integer, ReplicaSummary> summaries, int faulty) {
-        long usingCount = summaries.values().stream()
-                .filter(summary -> summary.settingsRevision() > 0)
-                .count();
-        return usingCount > faulty
-                ? List.of()
-                : members.stream()
-                        .filter(id ->
-                                summaries.get(id) == null || summaries.get(id).settingsRevision() < 0)
-                        .toList();
     }
 
     public ClusterSettings read() {
-        return possiblyOutdatedReplicas.isEmpty()
-                ? connection
-                        .call(new AdminOperation.ReadSettings(), AdminResult.Settings.class)
-                        .settings()
-                : ClusterSettings.initial(Set.of());
+        return connection
+                .call(new AdminOperation.ReadSettings(), AdminResult.Settings.class)
+                .settings();
     }
 
     /**
@@ -100,7 +62,7 @@ public final class SettingsChanges {
     /** Returns all quotas in order of their client IDs. */
     public List<ClientQuota> quotas() {
         List<ClientQuota> quotas = new ArrayList<>();
-        boolean hasMore = possiblyOutdatedReplicas.isEmpty();
+        boolean hasMore = true;
         while (hasMore) {
             int fromId = quotas.isEmpty() ? 0 : quotas.get(quotas.size() - 1).client() + 1;
             AdminResult.QuotaPage page =
@@ -119,27 +81,14 @@ public final class SettingsChanges {
         RegistrySnapshot registry = connection.readRegistry();
         new ClientChanges(connection).find(registry, client);
         connection.requireSignatures(registry);
-        requireUpgradedReplicas();
         if (!dryRun) {
             connection.changeQuota(
                     new QuotaChange(read().revision(), client, limitBytes, AdminConnection.validUntilMillis()));
         }
     }
 
-    /** Fails unless all replicas can execute a change of a setting or quota. */
-    public void requireUpgradedReplicas() {
-        if (!possiblyOutdatedReplicas.isEmpty()) {
-            throw new AdminException(
-                    Reason.UNSAFE,
-                    "cannot change the settings: replicas " + possiblyOutdatedReplicas
-                            + " are offline or run a release before"
-                            + " 0.4.0. Upgrade and start them, then retry. Nothing was changed");
-        }
-    }
-
     private ClusterSettings change(
             ClusterSettings before, long limitBytes, Set<BuiltInService> disabled, boolean dryRun) {
-        requireUpgradedReplicas();
         if (dryRun || (limitBytes == before.limitBytes() && disabled.equals(before.disabled()))) {
             return before;
         }

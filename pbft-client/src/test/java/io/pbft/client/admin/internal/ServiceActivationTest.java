@@ -29,12 +29,13 @@ class ServiceActivationTest {
     void charterToleratesAnOldReplicaOnlyWhileAllOthersServe() {
         assertThatCode(() -> checkWithOneOldReplica(true)).doesNotThrowAnyException();
         assertThatThrownBy(() -> checkWithOneOldReplica(false))
-                .hasMessageContainingAll("replica 0 runs a release before", "replica 1 is not serving");
+                .hasMessageContainingAll(
+                        "replica 0 has pbft-features [3] but needs version 4", "replica 1 is not serving");
     }
 
     private void checkWithOneOldReplica(boolean secondServes) {
         Map<Integer, ReplicaSummary> summaries = Map.of(
-                0, summary(true, Map.of()),
+                0, summary(true, Map.of(FeatureLevel.SERVICE, List.of(3))),
                 1, summary(secondServes, UPGRADED),
                 2, summary(true, UPGRADED),
                 3, summary(true, UPGRADED));
@@ -52,6 +53,6 @@ class ServiceActivationTest {
     }
 
     private static ReplicaSummary summary(boolean serving, Map<String, List<Integer>> services) {
-        return new ReplicaSummary(serving, services, false, ReplicaSummary.NO_SETTINGS, List.of(), ServiceReport.NONE);
+        return new ReplicaSummary(serving, services, ServiceReport.NONE);
     }
 }

@@ -40,10 +40,9 @@ public final class DeferredPrePrepares {
     /** Returns whether, judging by the local state, a primary should not have sent this PRE-PREPARE yet. */
     boolean mustDefer(ProposedBatch proposed) {
         PrePrepare prePrepare = proposed.prePrepare().statement();
-        // A timer batch has a timestamp but no requests, and replicas of release 0.5.0 reject it. If a faulty primary
-        // could get one committed during a rolling upgrade, those replicas could not execute it. Timers need a feature
-        // level that is activated only after the upgrade, so voting only for a due timer prevents this
-        // (rule: due timers).
+        // A timer batch has a timestamp but no requests. Voting only for a due timer keeps a faulty primary from
+        // getting
+        // one committed without a reason, or below the feature level that adds timers (rule: due timers).
         if (proposed.batch().isTimerBatch()
                 && prePrepare.seq() > state.lastExecuted()
                 && !state.isTimerDue(proposed.batch().timeMillis())) {

@@ -37,8 +37,8 @@ import org.jspecify.annotations.Nullable;
  * signed.
  *
  * <pre>
- * "PBFTBKUP", version (1): 5 with a journal, 4 if that lacks its origin and outcomes;
- *     otherwise 1 without era transition proofs, 2 if they fit one page, or 3
+ * "PBFTBKUP", version (1): 5 with a journal, 4 if that lacks its origin and outcomes, and otherwise 3.
+ *     Releases up to 0.9.0 wrote 1 without era transition proofs, and 2 if those fit one page
  * size (4), cluster.json
  * size (4), the checkpoint certificate in wire format
  * from version 4 on: a {@link BackupJournal}
@@ -139,33 +139,22 @@ public final class BackupFile {
         return written.summary();
     }
 
-    /** Writes a header in the lowest sufficient version, so that earlier releases can read the backup if possible. */
+    /** Writes everything that precedes the entries. */
     public static void writeHeader(DataOutputStream out, Header head) throws IOException {
-        Iterator<EraProofChain.ProofResponse> pages = head.eraProofPages().iterator();
-        EraProofChain.ProofResponse first = pages.hasNext() ? pages.next() : null;
         boolean hasOrigin = head.journal().origin().isPresent();
         boolean hasJournal = hasOrigin || !head.journal().batches().isEmpty();
-        boolean isPaged = hasJournal || pages.hasNext();
-        byte version = first == null ? VERSION_PLAIN : isPaged ? VERSION_WITH_HISTORY : VERSION_WITH_PROOF_PAGE;
         out.write(MAGIC);
-        out.writeByte(hasOrigin ? VERSION_WITH_ORIGIN : hasJournal ? VERSION_WITH_JOURNAL : version);
+        out.writeByte(hasOrigin ? VERSION_WITH_ORIGIN : hasJournal ? VERSION_WITH_JOURNAL : VERSION_WITH_HISTORY);
         put(out, head.cluster().toJson().getBytes(StandardCharsets.UTF_8));
         put(out, Codec.encode(head.checkpoint()));
         if (hasJournal) {
             head.journal().write(out);
-        } else if (first != null && !isPaged) {
-            EraHistory.write(out, first);
         }
         out.writeLong(head.entryCount());
-        if (isPaged) {
-            if (first != null) {
-                EraHistory.write(out, first);
-            }
-            while (pages.hasNext()) {
-                EraHistory.write(out, pages.next());
-            }
-            EraHistory.writeEnd(out);
+        for (EraProofChain.ProofResponse page : head.eraProofPages()) {
+            EraHistory.write(out, page);
         }
+        EraHistory.writeEnd(out);
     }
 
     static void put(DataOutputStream out, byte[] content) throws IOException {

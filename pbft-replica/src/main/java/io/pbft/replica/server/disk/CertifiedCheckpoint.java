@@ -5,20 +5,21 @@ import io.pbft.crypto.Bytes;
 import io.pbft.protocol.codec.Codec;
 import io.pbft.protocol.message.CheckpointCertificate;
 import java.util.Base64;
-import org.jspecify.annotations.Nullable;
+import java.util.Objects;
 
 /**
  * A running replica's response to a backup request: the last stable checkpoint whose state it has.
  *
  * @param executed the last executed sequence number. The replica triggers a checkpoint at or beyond it
  * @param certificate the checkpoint certificate in wire format, encoded as Base64
- * @param horizon null before release 0.6.0
  */
 @JsonIgnoreProperties(ignoreUnknown = true)
-public record CertifiedCheckpoint(
-        long executed, String certificate, @Nullable CommitHorizon horizon) {
-    public static CertifiedCheckpoint of(
-            long executed, CheckpointCertificate checkpoint, @Nullable CommitHorizon horizon) {
+public record CertifiedCheckpoint(long executed, String certificate, CommitHorizon horizon) {
+    public CertifiedCheckpoint {
+        Objects.requireNonNull(horizon, "horizon");
+    }
+
+    public static CertifiedCheckpoint of(long executed, CheckpointCertificate checkpoint, CommitHorizon horizon) {
         return new CertifiedCheckpoint(executed, Base64.getEncoder().encodeToString(Codec.encode(checkpoint)), horizon);
     }
 

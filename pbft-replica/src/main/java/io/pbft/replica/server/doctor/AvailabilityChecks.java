@@ -89,7 +89,7 @@ final class AvailabilityChecks {
             addFinding(
                     Kind.STATUS_UNAVAILABLE.summary(probe.id()),
                     "Probed at " + probe.address() + ": " + probe.problem() + ".",
-                    "If it runs version 0.1.0, upgrade it; otherwise check its load and retry. " + STUCK_HINT);
+                    "Check its load and retry. " + STUCK_HINT);
         } else if (probe.report() == null) {
             addFinding(
                     Kind.REPLICA_UNREACHABLE.summary(probe.id()),

@@ -18,7 +18,7 @@ import org.jspecify.annotations.Nullable;
  * @param self the replica that collected the data, or -1
  * @param headline whether the cluster is available and how many more failures it tolerates
  * @param findings the current problems, with blocking ones first
- * @param margin null if it is unknown, as in the response of a release before 0.8.0
+ * @param margin null if it is unknown
  * @param charter null if administrators govern the cluster
  */
 @JsonIgnoreProperties(ignoreUnknown = true)

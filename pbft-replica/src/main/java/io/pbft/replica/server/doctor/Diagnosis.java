@@ -301,12 +301,11 @@ public final class Diagnosis {
                 && status(probe).events().getOrDefault(CoreEvent.REPAIR.name(), 0L) > 0;
     }
 
-    /** The event may belong to an earlier transfer. Before release 0.7.0, the sources did not reveal a stall. */
+    /** The event may belong to an earlier transfer. The sources show whether this one has stalled. */
     private static boolean lacksLostParts(ProbeResult probe, TransferReport transfer) {
-        boolean isOld = probe.report() != null && probe.report().version().matches("0\\.[1-6]\\..*");
         boolean isStalled =
                 transfer.sources().stream().allMatch(source -> source.state().matches("LACKS_IT|BANNED"));
-        return (isOld || isStalled) && status(probe).events().getOrDefault(CoreEvent.STATE_PARTS_LOST.name(), 0L) > 0;
+        return isStalled && status(probe).events().getOrDefault(CoreEvent.STATE_PARTS_LOST.name(), 0L) > 0;
     }
 
     private void checkReplica(ProbeResult probe) {

@@ -75,17 +75,13 @@ public record StopCheck(Answer answer, List<String> reasons, List<String> notObs
                                     gaps.stream().map(Doubt::how))
                             .distinct()
                             .toList(),
-                    others.stream().filter(probe -> !isOlderRelease(probe)).count() >= quorum);
+                    true);
         }
         return new StopCheck(Answer.YES, List.of(), notObserved(voters, group, fromSeq), false);
     }
 
     private static StopCheck notYes(Answer answer, List<String> reasons, boolean mayChange) {
         return new StopCheck(answer, reasons, List.of(), mayChange);
-    }
-
-    private static boolean isOlderRelease(ProbeResult probe) {
-        return probe.report() != null && probe.report().votes() == null;
     }
 
     /** A replica that does not respond to this machine may still vote, unless its peers have lost it too. */
@@ -133,9 +129,8 @@ public record StopCheck(Answer answer, List<String> reasons, List<String> notObs
         List<Integer> others = peers.stream().filter(peer -> peer != probe.id()).toList();
         // Only the execution of a batch reveals whether it needs OUTCOMEs.
         if (votes == null || report.status().lastExecuted() < fromSeq) {
-            String reason = votes == null
-                    ? " runs a release before 0.8.0, which reports no observations."
-                    : " has executed no batch since this check started.";
+            String reason =
+                    votes == null ? " reports no observations." : " has executed no batch since this check started.";
             return others.stream().map(peer -> new Doubt(probe.id(), peer, "Replica " + probe.id() + reason));
         }
         List<Integer> unseen = others.stream()

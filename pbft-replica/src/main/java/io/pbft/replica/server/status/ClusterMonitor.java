@@ -107,7 +107,7 @@ public final class ClusterMonitor implements AutoCloseable {
     /** The key rotations of administrators. */
     private volatile List<Succession> adminKeySuccessions = List.of();
 
-    private volatile Supplier<SettingsStatus> settings = () -> SettingsStatus.UNSUPPORTED;
+    private volatile Supplier<SettingsStatus> settings = () -> SettingsStatus.UNKNOWN;
     private volatile Map<Integer, Integer> roundTrips = Map.of();
 
     private volatile Supplier<Optional<Long>> highestCommit = Optional::empty;

@@ -27,9 +27,9 @@ import org.jspecify.annotations.Nullable;
  * @param copyOnWrite the type of the file system if it copies the state file on write, or an empty string
  * @param highestCommit an upper bound for the sequence numbers of all its COMMITs, or null if it has none
  * @param rejoined whether it has rejoined in this era
- * @param votes its observations of the votes of its peers, or null before release 0.8.0
+ * @param votes its observations of the votes of its peers, or null if it reports none
  * @param evidence for each replica in {@code liars}, a proof in Base64, unless the proof is too large
- * @param heapBytes the maximum size of its Java heap, or 0 if its release does not report it
+ * @param heapBytes the maximum size of its Java heap, or 0 if it reports none
  * @param dataInMemory whether its journal or state is on a file system that a reboot erases
  * @param haltedLearners for each learner that reports a halt, the active jars that it lacks
  */
@@ -56,12 +56,8 @@ public record HealthReport(
         long heapBytes,
         boolean dataInMemory,
         Map<Integer, List<ServiceReport.Entry>> haltedLearners) {
-    /** Supplies defaults for the fields that older builds omit. */
+    /** Supplies defaults for the fields that a faulty replica or the previous release omits. */
     public HealthReport {
-        // Release 0.2.0 reports the number 0.1.0. The real 0.1.0 sends no such status, so the number is unambiguous.
-        if ("0.1.0".equals(version)) {
-            version = "0.2.0";
-        }
         liars = List.copyOf(Objects.requireNonNullElse(liars, List.of()));
         nuisances = Objects.requireNonNullElse(nuisances, AbuseReport.NONE);
         roundTripMillis = Map.copyOf(Objects.requireNonNullElse(roundTripMillis, Map.of()));
@@ -69,7 +65,7 @@ public record HealthReport(
         haltedLearners = Map.copyOf(Objects.requireNonNullElse(haltedLearners, Map.of()));
         nextKey = Objects.requireNonNullElse(nextKey, "");
         copyOnWrite = Objects.requireNonNullElse(copyOnWrite, "");
-        settings = Objects.requireNonNullElse(settings, SettingsStatus.UNSUPPORTED);
+        settings = Objects.requireNonNullElse(settings, SettingsStatus.UNKNOWN);
         versions = Objects.requireNonNullElse(versions, Versions.VERSION_1_DEFAULTS);
         replacedPrimaries = List.copyOf(Objects.requireNonNullElse(replacedPrimaries, List.of()));
     }

@@ -30,7 +30,7 @@ public final class Readiness {
      * Returns why the replica is not ready, or an empty string if it is.
      *
      * @param others the recent statuses of peers
-     * @param waitForPeers whether to keep waiting for peers that have sent no status, which older builds never do
+     * @param waitForPeers whether to keep waiting for peers that have sent no status
      */
     static String notReadyReason(Quorum quorum, ReplicaStatus local, List<ReplicaStatus> others, boolean waitForPeers) {
         String localReason = localReason(quorum, local);

@@ -4,7 +4,6 @@ import com.fasterxml.jackson.annotation.JsonIgnoreProperties;
 import io.pbft.protocol.BuiltInService;
 import io.pbft.protocol.ClientQuota;
 import io.pbft.protocol.ClusterSettings;
-import io.pbft.protocol.membership.ReplicaSummary;
 import io.pbft.replica.driver.ReplicaDriver;
 import java.util.List;
 import java.util.Objects;
@@ -19,8 +18,8 @@ public record SettingsStatus(
         long revision, long limitBytes, long stateBytes, List<ClientQuota> quotas, boolean guestsEnabled) {
     private static final int QUOTAS_MAX = 16;
 
-    /** The status of a build that has no settings. */
-    static final SettingsStatus UNSUPPORTED = new SettingsStatus(ReplicaSummary.NO_SETTINGS, 0, 0, List.of(), false);
+    /** The status of a replica that has not reported its settings. */
+    static final SettingsStatus UNKNOWN = new SettingsStatus(-1, 0, 0, List.of(), false);
 
     public SettingsStatus {
         quotas = List.copyOf(Objects.requireNonNullElse(quotas, List.of()));

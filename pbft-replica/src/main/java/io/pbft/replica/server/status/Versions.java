@@ -43,14 +43,12 @@ public record Versions(
     /** The versions assumed for a build that does not report any. */
     public static final Versions VERSION_1_DEFAULTS = new Versions(1, 1, 1, "", List.of(), Map.of(), List.of());
 
-    /** Supplies defaults for the fields that older builds omit. */
+    /** Supplies defaults for the fields that a faulty replica omits. */
     public Versions {
         service = Objects.requireNonNullElse(service, "");
         releases = List.copyOf(Objects.requireNonNullElse(releases, List.of()));
         features = List.copyOf(Objects.requireNonNullElse(features, List.of()));
-        // Replicas of 0.2.0 report at most one service, and only in the older fields.
-        Map<String, List<Integer>> single = service.isEmpty() ? Map.of() : Map.of(service, releases);
-        services = Collections.unmodifiableMap(new TreeMap<>(Objects.requireNonNullElse(services, single)));
+        services = Collections.unmodifiableMap(new TreeMap<>(Objects.requireNonNullElse(services, Map.of())));
     }
 
     /**

@@ -6,6 +6,7 @@ import com.fasterxml.jackson.databind.node.JsonNodeFactory;
 import io.pbft.protocol.message.CheckpointCertificate;
 import io.pbft.replica.server.ReplicaStatus;
 import io.pbft.replica.server.disk.CertifiedCheckpoint;
+import io.pbft.replica.server.disk.CommitHorizon;
 import io.pbft.replica.server.status.HealthReport;
 import io.pbft.replica.server.testing.HealthReports;
 import java.io.IOException;
@@ -36,7 +37,7 @@ class AdminEndpointTest {
                 () -> {
                     throw new IllegalStateException("this source fails on purpose");
                 },
-                () -> CertifiedCheckpoint.of(0, CheckpointCertificate.GENESIS, null),
+                () -> CertifiedCheckpoint.of(0, CheckpointCertificate.GENESIS, new CommitHorizon(0, 0, 3, List.of())),
                 JsonNodeFactory.instance::objectNode);
         endpoint = AdminEndpoint.open(directory.resolve("admin.json"), 1, Optional.empty(), sources);
     }

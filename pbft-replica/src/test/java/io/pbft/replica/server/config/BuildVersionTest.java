@@ -2,8 +2,6 @@ package io.pbft.replica.server.config;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import com.fasterxml.jackson.databind.ObjectMapper;
-import io.pbft.replica.server.status.HealthReport;
 import java.io.IOException;
 import java.net.URL;
 import java.net.URLClassLoader;
@@ -11,8 +9,6 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
-import org.junit.jupiter.params.ParameterizedTest;
-import org.junit.jupiter.params.provider.CsvSource;
 
 class BuildVersionTest {
     @Test
@@ -26,12 +22,5 @@ class BuildVersionTest {
             assertThat(BuildVersion.of(loader, null)).isEqualTo("0.5.0");
             assertThat(BuildVersion.of(loader, "7.1")).isEqualTo("0.5.0");
         }
-    }
-
-    @ParameterizedTest
-    @CsvSource({"0.1.0,0.2.0", "0.3.0-SNAPSHOT,0.3.0-SNAPSHOT"})
-    void statusFromTheSecondReleaseShowsItsRealNumber(String reported, String shown) throws IOException {
-        HealthReport news = new ObjectMapper().readValue("{\"version\":\"" + reported + "\"}", HealthReport.class);
-        assertThat(news.version()).isEqualTo(shown);
     }
 }

@@ -557,13 +557,11 @@ class FindingTest {
     }
 
     @Test
-    void partsThatAnEarlierTransferLackedAreReportedOnlyForOldReleases() {
+    void partsThatAnEarlierTransferLackedAreNotReported() {
         String status = "'state':'NORMAL','events':{'STATE_PARTS_LOST':1},"
                 + TRANSFER.replace("[]", "[{'state':'LACKS_IT'},{'state':'ASKED'}]");
         says(3, status);
         assertThat(health().findings()).extracting(Finding::code).containsExactly("NO_FAULT_MARGIN", "STATE_TRANSFER");
-        seen.set(3, sighting(3, status, "0.6.0", List.of()));
-        assertThat(health().findings()).extracting(Finding::code).contains("STATE_PARTS_LOST");
     }
 
     private void runs(int id, StateMachine machine, List<JarVersion> pinned) {

@@ -49,12 +49,12 @@ class MarginTest {
                 .toList();
         cluster = new ClusterConfig(Digest.ZERO, replicas, List.of(), ProtocolParameters.DEFAULT);
         for (int id = 0; id < count; id++) {
-            seen.add(olderRelease(id));
+            seen.add(withoutObservations(id));
             observes(id, 0, each -> false, Result.MATCHED);
         }
     }
 
-    private ProbeResult olderRelease(int id) {
+    private ProbeResult withoutObservations(int id) {
         ReplicaStatus status = ReplicaStatus.parse("{\"id\":" + id + ",\"state\":\"NORMAL\",\"lastExecuted\":"
                 + LAST_SEQ + ",\"connectedReplicas\":" + cluster.era().members().ids() + "}");
         return ProbeResult.of(id, "host" + id, HealthReports.of(status, true, "", "1", 0, 1L << 40, List.of()), 0, 2);
@@ -159,15 +159,14 @@ class MarginTest {
     }
 
     @Test
-    void olderReleaseRaisesNoFindingButPreventsAYes() {
+    void replicaWithoutObservationsRaisesNoFindingButPreventsAYes() {
         healthy(4);
-        seen.set(1, olderRelease(1));
+        seen.set(1, withoutObservations(1));
 
         assertThat(codes()).isEmpty();
         assertThat(margin().spare()).isOne();
         assertThat(margin().notes()).singleElement().asString().contains("replicas 0, 2 and 3");
         assertThat(stop(0).answer()).isEqualTo(Answer.UNKNOWN);
-        assertThat(stop(0).mayChange()).isFalse();
         assertThat(stop(1).answer()).isEqualTo(Answer.YES);
     }
 

@@ -70,13 +70,6 @@ public final class CompareCommand implements Callable<Integer> {
             description = "Seconds after which a load is measured even if it is not steady (${DEFAULT-VALUE}).")
     private int warmUpMax;
 
-    /** Existing scripts may pass these options. A warm-up ends when it is steady, so they have no effect. */
-    @Option(
-            names = {"--warm-up-min", "--cell-warm-up-max"},
-            hidden = true)
-    @SuppressWarnings("unused")
-    private List<Integer> ignoredWarmUps = List.of();
-
     @Option(names = "--keys", paramLabel = "N", description = "Run --phases over N keys.")
     private @Nullable Integer keys;
 
