@@ -65,13 +65,20 @@ class FeatureActivationTest {
         Object[] activateJar = {"service", "activate", "--dir", dir, "--dry-run", TestJars.pinned(dir, 1, "one")};
         assertThat(CommandRun.of(activateJar).err()).contains("below feature level 4", "Multi-Release");
         Path withNewApi = TestJars.withNestedClasses(dir, Runaway.class, 1);
-        assertThat(CommandRun.of("service", "activate", "--dir", dir, withNewApi, "--no-confirm-outcomes")
+        assertThat(CommandRun.of(
+                                "service",
+                                "activate",
+                                "--dir",
+                                dir,
+                                "--accept-risks",
+                                withNewApi,
+                                "--no-confirm-outcomes")
                         .err())
                 .contains("lacks feature level 5");
-        assertThat(CommandRun.of("service", "activate", "--dir", dir, withNewApi, "--min-steps=1")
+        assertThat(CommandRun.of("service", "activate", "--dir", dir, "--accept-risks", withNewApi, "--min-steps=1")
                         .err())
                 .contains("lacks feature level 6");
-        assertThat(CommandRun.of("service", "activate", "--dir", dir, withNewApi)
+        assertThat(CommandRun.of("service", "activate", "--dir", dir, "--accept-risks", withNewApi)
                         .err())
                 .contains("uses API of release 0.6.0", "pbft-features=4");
 
@@ -93,7 +100,7 @@ class FeatureActivationTest {
         Path second = TestJars.pinned(jars, 2, "two");
         replicas.startFour(dir, () -> Services.of(new KvStateMachine()).withJars(JarStore.of(jars)));
         replicas.awaitEra(0);
-        run("service", "activate", "--dir", dir, first);
+        run("service", "activate", "--dir", dir, "--accept-risks", first);
         assertThat(activate(FeatureLevel.NEWEST).exit()).isZero();
         Eventually.holds(
                 "the status names the jar",
@@ -101,7 +108,7 @@ class FeatureActivationTest {
         assertThat(Json.parse(run("status", "--dir", dir, "--json")).path("servicesWithoutLimits"))
                 .hasToString("[\"echo\"]");
 
-        run("service", "activate", "--dir", dir, second);
+        run("service", "activate", "--dir", dir, "--accept-risks", second);
         Eventually.holds("the note ends", () -> !run("status", "--dir", dir).contains("no work limits"));
     }
 

@@ -28,6 +28,7 @@ class PackTest {
         Path dir = temp.resolve("all");
         CommandRun run = CommandRun.of(
                 "init",
+                "--accept-risks",
                 "--dir",
                 dir,
                 "--replica",

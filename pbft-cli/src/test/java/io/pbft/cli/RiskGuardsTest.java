@@ -121,7 +121,7 @@ class RiskGuardsTest {
                 .isZero();
     }
 
-    /** The directory does not exist, so the replica binds no address. */
+    /** The options are those of the manifests of 0.9.0. The directory does not exist, so the replica binds no address. */
     @ParameterizedTest
     @CsvSource({"0.0.0.0, true", "127.0.0.1, false"})
     void publicAdminAddressIsLoggedButNotRefused(String host, boolean warns) {
@@ -129,7 +129,7 @@ class RiskGuardsTest {
         ByteArrayOutputStream log = new ByteArrayOutputStream();
         System.setErr(new PrintStream(log, true, StandardCharsets.UTF_8));
         try {
-            CommandRun run = run("replica --dir D --id 0 --admin " + host + ":9700");
+            CommandRun run = run("replica --dir D --id 0 --supervised --strict --admin " + host + ":9700");
             assertThat(run.err()).doesNotContain("--accept-risks");
         } finally {
             System.setErr(original);

@@ -98,13 +98,13 @@ class ServiceAdministrationTest {
         assertThat(CommandRun.of("params", "set", "--dir", dir, "resultBytesMax=1024", "--dry-run")
                         .err())
                 .contains("Warning: resultBytesMax=1024");
-        assertThat(CommandRun.of("params", "set", "--dir", dir, "resultBytesMax=1024", "--strict")
+        assertThat(CommandRun.of("params", "set", "--dir", dir, "resultBytesMax=1024")
                         .exit())
                 .isOne();
         run("config", "--dir", dir);
-        run("params", "set", "--dir", dir, "resultBytesMax=1024");
+        run("params", "set", "--dir", dir, "resultBytesMax=1024", "--accept-risks");
         assertThat(CommandRun.of("config", "--dir", dir).err()).contains("pbft params set", "resultBytesMax=");
-        run("params", "set", "--dir", dir, "resultBytesMax=67108864", "--strict");
+        run("params", "set", "--dir", dir, "resultBytesMax=67108864");
         assertThat(new ClusterDirectory(dir).readNewestConfig().parameters().resultBytesMax())
                 .isEqualTo(67_108_864);
         run("config", "--dir", dir);

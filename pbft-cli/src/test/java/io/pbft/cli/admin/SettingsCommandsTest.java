@@ -97,7 +97,7 @@ class SettingsCommandsTest {
         assertThat(succeed("service disable", "guest", "--dry-run")).contains("disabled services: zookeeper\n");
 
         succeed("put", "a", "x".repeat(2_000));
-        assertThat(succeed("limit", "2KiB")).contains("2048 bytes", "writes that add data fail");
+        assertThat(succeed("limit --accept-risks", "2KiB")).contains("2048 bytes", "writes that add data fail");
         assertThat(run("put", "b", "x").err()).contains("size limit is exceeded");
         assertThat(run("doctor", "--json").out()).contains("STATE_NEAR_LIMIT");
         assertThat(run("doctor --strict").out()).doesNotContain("NO_SIZE_LIMIT");
@@ -113,11 +113,11 @@ class SettingsCommandsTest {
         create("init", "--services", "kv");
         for (String change : List.of("member move 3", "member replace 3", "member add")) {
             String command = change + " --dry-run --port 7000 --host ";
-            CommandRun refused = run(command + "0.0.0.0 --strict");
+            CommandRun refused = run(command + "0.0.0.0");
             assertThat(refused.err()).contains("0.0.0.0:7000 is a wildcard", "--accept-risks");
             assertThat(refused.exit()).isEqualTo(1);
-            succeed(command + "0.0.0.0");
-            succeed(command + "127.0.0.1 --strict");
+            succeed(command + "0.0.0.0 --accept-risks");
+            succeed(command + "127.0.0.1");
         }
     }
 
@@ -149,32 +149,32 @@ class SettingsCommandsTest {
     @Tag("slow")
     void limitThatStopsWritesIsARisk() {
         create("init");
-        assertThat(run("limit 20 --strict").err()).contains("Check the unit", "Nothing was changed");
-        succeed("limit 2MiB --strict");
+        assertThat(run("limit 20").err()).contains("Check the unit", "Nothing was changed");
+        succeed("limit 2MiB");
         for (String key : List.of("a", "b", "c", "d", "e")) {
             succeed("put", key, "x".repeat(250_000));
         }
-        assertThat(run("limit 1MiB --strict").err()).contains("already in use", "Nothing was changed");
+        assertThat(run("limit 1MiB").err()).contains("already in use", "Nothing was changed");
         assertThat(settings().limitBytes()).isEqualTo(2 << 20);
-        succeed("limit 1MiB --strict --accept-risks");
-        succeed("limit 1MiB --strict");
-        succeed("limit none --strict");
+        succeed("limit 1MiB --accept-risks");
+        succeed("limit 1MiB");
+        succeed("limit none");
     }
 
     @Test
     @Tag("slow")
     void quotasForTheSameKeysAreARisk() {
         create("init");
-        succeed("client add --strict --quota 1KiB --prefix a/b/");
+        succeed("client add --quota 1KiB --prefix a/b/");
         for (String command : List.of("add --prefix a/ --quota", "add --prefix a/b/c --quota", "quota 0")) {
-            CommandRun refused = run("client " + command + " 1KiB --strict");
+            CommandRun refused = run("client " + command + " 1KiB");
             assertThat(refused.err()).contains("Client 1 also has a quota");
             assertThat(refused.exit()).isEqualTo(Exit.NEGATIVE_RESULT);
         }
         assertThat(succeed("config")).doesNotContain("client-2", "quota of client-0");
-        succeed("client add --strict --quota 1KiB --prefix b/");
-        succeed("client quota 0 1KiB");
-        succeed("client quota --strict 1 2KiB");
+        succeed("client add --quota 1KiB --prefix b/");
+        succeed("client quota 0 1KiB --accept-risks");
+        succeed("client quota 1 2KiB");
     }
 
     @Test
@@ -185,7 +185,7 @@ class SettingsCommandsTest {
         // An era starts at a checkpoint, so no journal can recreate the earlier entries.
         succeed("params set requestTimeoutMillis=1001");
         replicas.awaitEra(1);
-        succeed("member replace 3 --strict --dry-run");
+        succeed("member replace 3 --dry-run");
         replicas.stopAll();
         for (int id = 0; id < 3; id++) {
             Files.move(dir.resolve("replica-" + id + "/ledger"), temp.resolve("ledger-" + id));
@@ -195,7 +195,7 @@ class SettingsCommandsTest {
                 "the replicas report their gaps",
                 status -> status.ledger() != null && status.ledger().hasGaps());
 
-        CommandRun refused = run("member replace 3 --strict");
+        CommandRun refused = run("member replace 3");
         assertThat(refused.err()).contains("could lose ledger entries");
         assertThat(refused.exit()).isEqualTo(Exit.NEGATIVE_RESULT);
         assertThat(dir.resolve("replica-4")).doesNotExist();
@@ -206,14 +206,14 @@ class SettingsCommandsTest {
     void removalIsARiskUnlessMoreThanFRemainingLedgersAreUnpruned() throws IOException {
         create("init", "--ledger");
         markPruned(0);
-        succeed("member replace 3 --strict --dry-run");
+        succeed("member replace 3 --dry-run");
         markPruned(1);
 
-        CommandRun refused = run("member replace 3 --strict");
+        CommandRun refused = run("member replace 3");
         assertThat(refused.err())
                 .contains("replica 1 has pruned its ledger up to entry 4096", "could lose ledger entries");
         assertThat(refused.exit()).isEqualTo(Exit.NEGATIVE_RESULT);
-        succeed("member replace 1 --strict --dry-run");
+        succeed("member replace 1 --dry-run");
     }
 
     private void markPruned(int id) throws IOException {
@@ -226,7 +226,7 @@ class SettingsCommandsTest {
     }
 
     @ParameterizedTest
-    @ValueSource(strings = {"key rotate replica-3", "params set --strict requestTimeoutMillis=1001"})
+    @ValueSource(strings = {"key rotate replica-3", "params set requestTimeoutMillis=1001"})
     @Tag("slow")
     void doctorReportsARejoinedReplicaAcrossRestartsUntilTheNextEra(String remedy) {
         create("init", "--services", "kv");
@@ -293,11 +293,11 @@ class SettingsCommandsTest {
         assertThat(run("put", "b", "x").err()).contains("965 of 1000");
         succeed("backup", "--id", 3, temp.resolve("certified"));
 
-        create("restore", temp.resolve("changed"));
+        create("restore", "--accept-risks", temp.resolve("changed"));
         assertThat(settings()).isEqualTo(expected);
         replicas.stopAll();
         Files.move(dir, temp.resolve("first restore"));
-        create("restore", temp.resolve("unchanged"));
+        create("restore", "--accept-risks", temp.resolve("unchanged"));
         assertThat(settings().disabled()).containsExactly(BuiltInService.ZOOKEEPER);
     }
 
@@ -308,15 +308,15 @@ class SettingsCommandsTest {
         Bytes key = Bytes.utf8("k");
         Kv.PutRequest put = Kv.PutRequest.of(key, Bytes.wrap(new byte[100_000]), 0);
         ScheduledExecutorService loop = Executors.newSingleThreadScheduledExecutor();
-        succeed("limit", 1);
+        succeed("limit --accept-risks", 1);
         try (ClusterEtcd etcd =
                 ClusterEtcd.start(ClientConfig.fromDirectory(dir, 0), loop, ClusterEtcd.Options.DEFAULT)) {
             etcd.ready().join();
-            succeed("limit", 150_000);
+            succeed("limit --accept-risks", 150_000);
             etcd.put(put).join();
             assertThatThrownBy(() -> etcd.put(put).join()).hasMessageContaining("mvcc: database space exceeded");
 
-            succeed("limit", 90_000);
+            succeed("limit --accept-risks", 90_000);
             assertThat(etcd.range(Kv.RangeRequest.of(key)).join().kvs()).hasSize(1);
             long revision = etcd.deleteRange(new Kv.DeleteRangeRequest(key, Bytes.EMPTY, false))
                     .join()

@@ -138,7 +138,7 @@ class StartGuardsTest {
     }
 
     private CommandRun provision(String volume, String mode) {
-        return CommandRun.of("provision", "--strict", "--dir", temp.resolve(volume), "--pack", secret, mode);
+        return CommandRun.of("provision", "--dir", temp.resolve(volume), "--pack", secret, mode);
     }
 
     private static CommandRun replica(Path dir, String... options) {

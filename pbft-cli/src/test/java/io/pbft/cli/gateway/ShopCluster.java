@@ -104,8 +104,8 @@ final class ShopCluster implements AutoCloseable {
 
     ShopCluster(Path root) throws IOException {
         this(root, List.of());
-        pass("client add --name other --public-key " + ClusterDirectory.placeholderKey());
-        pass("client add --name shop --public-key " + run("key", "generate", "--dir", shop));
+        pass("client add --accept-risks --name other --public-key " + ClusterDirectory.placeholderKey());
+        pass("client add --accept-risks --name shop --public-key " + run("key", "generate", "--dir", shop));
         run("key", "install", "--dir", shop, "client-1");
     }
 
@@ -123,12 +123,13 @@ final class ShopCluster implements AutoCloseable {
                         sources,
                         "genesis",
                         "build",
+                        "--accept-risks",
                         "--threshold",
                         1,
                         "--parameter",
                         "eventBytesMax=1048576",
                         descriptor));
-        Path approval = save("approval", with(sources, "genesis", "approve", "--dir", acme, genesis));
+        Path approval = save("approval", with(sources, "genesis", "approve", "--accept-risks", "--dir", acme, genesis));
         run(with(sources.stream().limit(2).toList(), "genesis", "install", "--dir", acme, genesis, approval));
         run("genesis", "install", "--dir", shop, genesis, approval);
         replicas.startFour(
@@ -173,13 +174,15 @@ final class ShopCluster implements AutoCloseable {
         List<Object> words = new ArrayList<>(List.of(command.split(" ")));
         words.addAll(List.of("--dir", acme, "--propose", proposal));
         run(words.toArray());
+        String accepted = "--accept-risks=" + command.contains("--accept-risks");
         run(
                 "proposal",
                 "submit",
+                accepted,
                 "--dir",
                 acme,
                 proposal,
-                save("approval", "proposal", "approve", "--dir", acme, proposal));
+                save("approval", "proposal", "approve", accepted, "--dir", acme, proposal));
     }
 
     /** Returns the configuration of an era once a client has learned it. */

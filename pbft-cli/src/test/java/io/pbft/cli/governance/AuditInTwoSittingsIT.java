@@ -119,14 +119,14 @@ class AuditInTwoSittingsIT {
         orgs.run("writer", "genesis install", approved);
         orgs.run("auditor", "genesis install", approved);
         genesis = Files.copy(orgs.dir("auditor").resolve("cluster.json"), temp.resolve("genesis.json"));
-        StringBuilder enableRecovery = new StringBuilder("recover enable --period 1s");
+        StringBuilder enableRecovery = new StringBuilder("recover enable --accept-risks --period 1s");
         for (int id = 0; id < FOUNDERS.size(); id++) {
             enableRecovery.append(
                     " --agent=" + id + "=" + orgs.run(FOUNDERS.get(id), "recover init", agentOptions(id)));
         }
         orgs.shell("delta", "sha256sum '" + genesis + "' > agent/program.sha256");
         inParallel(FOUNDERS.size(), this::startReplica);
-        pass("client add --public-key " + orgs.run("writer", "key generate"));
+        pass("client add --accept-risks --public-key " + orgs.run("writer", "key generate"));
         orgs.run("writer", "key install client-0");
         pass("client add --observer --public-key " + orgs.run("auditor", "key generate"));
         orgs.run("auditor", "key install client-1");

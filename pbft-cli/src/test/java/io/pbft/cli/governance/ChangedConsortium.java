@@ -55,8 +55,8 @@ final class ChangedConsortium implements AutoCloseable {
         TestJars.pinned(shared.resolve("jars"), 2, "two");
         Files.write(shared.resolve("image.tar"), TestImage.tar());
         found(TestJars.pinned(shared.resolve("jars"), 1, "one"));
-        addClient("expelled", 0, "--org acme");
-        addClient("shop", 1, "--quota 64MiB");
+        addClient("expelled", 0, "--org acme --accept-risks");
+        addClient("shop", 1, "--quota 64MiB --accept-risks");
         addClient("auditor", 2, "--observer");
         addClient("hoster", 3, "--prefix pbft/guests");
         pass(orgs.propose("birch", "service enable guest"));
@@ -125,7 +125,7 @@ final class ChangedConsortium implements AutoCloseable {
             agents.add("--agent=" + ORGS.indexOf(org) + "=" + orgs.run(org, "recover init", agentOptions(org)));
             Files.writeString(orgs.home(org).resolve("agent/program.sha256"), digestLine);
         }
-        pass(orgs.propose("birch", "recover enable --period 1s", agents.toArray()));
+        pass(orgs.propose("birch", "recover enable --accept-risks --period 1s", agents.toArray()));
         stopForRecovery("cedar");
         orgs.run("cedar", "recover run --once --give-up-seconds 300 --start true --stop true", agentOptions("cedar"));
         start("cedar");
@@ -138,6 +138,9 @@ final class ChangedConsortium implements AutoCloseable {
 
     /** Approves and submits a proposal, and returns the output of the submission. */
     String pass(Path proposal) throws Exception {
+        for (String approver : APPROVERS) {
+            orgs.run(approver, "config");
+        }
         String output = orgs.pass(proposal, APPROVERS);
         awaitReplicas();
         return output;

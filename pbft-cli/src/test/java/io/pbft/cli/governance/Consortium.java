@@ -14,10 +14,12 @@ import java.nio.file.StandardCopyOption;
 import java.time.Instant;
 import java.util.ArrayList;
 import java.util.HashMap;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
 import java.util.Optional;
+import java.util.Set;
 import java.util.stream.Stream;
 
 /**
@@ -26,6 +28,7 @@ import java.util.stream.Stream;
  */
 final class Consortium implements AutoCloseable {
     private static final String HSM = "pkcs11-tool --module /usr/lib/softhsm/libsofthsm2.so --token-label test ";
+    private static final String ACCEPT_RISKS = "--accept-risks";
 
     /** The place of an approval key. */
     enum Custody {
@@ -40,6 +43,7 @@ final class Consortium implements AutoCloseable {
     private final List<PbftProcess> processes = new ArrayList<>();
     private final StringBuilder transcript = new StringBuilder();
     private final Map<String, String> ownerBySecret = new HashMap<>();
+    private final Set<Path> acceptedFiles = new HashSet<>();
     private int days;
     private int files;
 
@@ -128,6 +132,7 @@ final class Consortium implements AutoCloseable {
             descriptors.add(create(org, ports.get(descriptors.size()), Custody.FILE));
         }
         Path genesis = mail(run(founders.get(0), "genesis build " + options, List.of(arguments), descriptors));
+        recordAcceptance(genesis, options);
         List<Path> files = new ArrayList<>(List.of(genesis));
         files.addAll(approve("genesis", genesis, founders.toArray(String[]::new)));
         for (String org : founders) {
@@ -172,9 +177,10 @@ final class Consortium implements AutoCloseable {
 
     private Path signWithHsm(String org, Path file) throws Exception {
         Files.deleteIfExists(home(org).resolve("payload"));
-        run(org, "proposal payload", file, home(org).resolve("payload"));
+        run(org, "proposal payload", acceptance(file), file, home(org).resolve("payload"));
         shell(org, HSM + "--login --pin 1234 --sign --mechanism EDDSA --id 01 -i payload -o signature");
-        return mail(run(org, "proposal attach", file, home(org).resolve("signature")));
+        return mail(
+                run(org, "proposal attach", acceptance(file), file, home(org).resolve("signature")));
     }
 
     void shell(String org, String script) throws Exception {
@@ -191,7 +197,7 @@ final class Consortium implements AutoCloseable {
             approvals.add(
                     custody.get(org) == Custody.SOFT_HSM
                             ? signWithHsm(org, file)
-                            : mail(run(org, group + " approve", file, keyOptions(org))));
+                            : mail(run(org, group + " approve", acceptance(file), file, keyOptions(org))));
         }
         return approvals;
     }
@@ -199,12 +205,24 @@ final class Consortium implements AutoCloseable {
     Path propose(String org, String command, Object... arguments) throws Exception {
         Path file = newMail();
         run(org, command, List.of(arguments), "--propose", file);
+        recordAcceptance(file, command);
         return file;
+    }
+
+    /** The approvers and the submitter accept the risks of a file only if the command that created it did. */
+    private void recordAcceptance(Path file, String command) {
+        if (command.contains(ACCEPT_RISKS)) {
+            acceptedFiles.add(file);
+        }
+    }
+
+    private List<String> acceptance(Path file) {
+        return acceptedFiles.contains(file) ? List.of(ACCEPT_RISKS) : List.of();
     }
 
     /** Has the organizations approve a proposal, and the first one submit it. */
     String pass(Path proposal, String... orgs) throws Exception {
-        return run(orgs[0], "proposal submit", proposal, approve("proposal", proposal, orgs));
+        return run(orgs[0], "proposal submit", acceptance(proposal), proposal, approve("proposal", proposal, orgs));
     }
 
     /** Starts a replica without waiting for it. It replaces any earlier process of that name. */

@@ -33,14 +33,17 @@ class CorrectionTest {
 
     @Test
     void smallestLimitsAreCorrected() throws Exception {
-        cluster.pass("client add --public-key " + ClusterDirectory.placeholderKey());
-        cluster.pass("limit 1");
+        cluster.pass("client add --accept-risks --public-key " + ClusterDirectory.placeholderKey());
+        cluster.pass("limit 1 --accept-risks");
         Path change = orgs.propose(
                 "acme",
-                "params set resultBytesMax=1024 eventBytesMax=1"
+                "params set resultBytesMax=1024 --accept-risks eventBytesMax=1"
                         + " batchBytesMax=1 batchOperationsMax=1 checkpointInterval=1 window=2 pipelineDepth=1");
         CommandRun submission = orgs.attempt(
-                "acme", "proposal submit", change, orgs.approve("proposal", change, "acme", "birch", "cedar"));
+                "acme",
+                "proposal submit --accept-risks",
+                change,
+                orgs.approve("proposal", change, "acme", "birch", "cedar"));
 
         assertThat(orgs.fail("acme", "config")).contains("resultBytesMax=");
         cluster.pass("params set resultBytesMax=67108864 sessionWindow=1 sessionsPerClient=1");
@@ -55,7 +58,7 @@ class CorrectionTest {
     @Test
     void recoveryIsDisabledAfterAllKeysHaveExpired() throws Exception {
         cluster.pass(
-                "recover enable --period 1s --key-lifetime 2s",
+                "recover enable --accept-risks --period 1s --key-lifetime 2s",
                 IntStream.range(0, 4)
                         .mapToObj(id -> "--agent=" + id + "=" + ClusterDirectory.placeholderKey())
                         .toArray());

@@ -47,7 +47,8 @@ class ExpulsionTest {
         assertThat(orgs.fail("acme", "org expel delta --org birch --propose", orgs.newMail()))
                 .contains("--host");
 
-        Path expulsion = cluster.pass("org expel delta --threshold 2 --org birch" + spareReplica("birch"));
+        Path expulsion =
+                cluster.pass("org expel delta --threshold 2 --org birch --accept-risks" + spareReplica("birch"));
 
         assertThat(orgs.run("cedar", "proposal show", expulsion))
                 .contains("Add replica 4 of birch", "all others must trust it", "no quorum without birch");
@@ -61,15 +62,15 @@ class ExpulsionTest {
     void rejectedAdditionAdvisesAReplacementThatWorks() throws Exception {
         cluster.stop(3);
         String spare = spareReplica("acme");
-        Path addition = orgs.propose("acme", "member add" + spare);
+        Path addition = orgs.propose("acme", "member add --accept-risks" + spare);
         assertThat(orgs.fail(
                         "acme",
-                        "proposal submit",
+                        "proposal submit --accept-risks",
                         addition,
                         orgs.approve("proposal", addition, "acme", "birch", "cedar")))
                 .contains("replicas [3]", "pbft member replace");
 
-        join("acme", cluster.pass("member replace 3 --org acme" + spare));
+        join("acme", cluster.pass("member replace 3 --accept-risks --org acme" + spare));
         cluster.pass("org expel delta --threshold 2");
 
         assertThat(cluster.config("acme").charter().organization("delta")).isEmpty();

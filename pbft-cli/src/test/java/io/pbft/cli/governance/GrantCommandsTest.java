@@ -47,7 +47,9 @@ class GrantCommandsTest {
     static void found(@TempDir Path temp) throws Exception {
         orgs = new Consortium(temp);
         List<Path> genesis = orgs.found(
-                FourFounders.NAMES, FreePorts.reserveOn("127.0.0.1", 4), "--threshold 2 --parameter ledger=1");
+                FourFounders.NAMES,
+                FreePorts.reserveOn("127.0.0.1", 4),
+                "--threshold 2 --accept-risks --parameter ledger=1");
         orgs.run("shop", "genesis install", genesis);
         for (int id = 0; id < 4; id++) {
             Services services = Services.of(new KvStateMachine()).with("bank", new KvStateMachine());
@@ -58,6 +60,7 @@ class GrantCommandsTest {
     /** Enacts a proposal, and returns its review and result. */
     private static String vote(String command) throws Exception {
         Path file = orgs.propose("acme", command);
+        orgs.run("acme", "config");
         orgs.run("birch", "config");
         return orgs.run("birch", "proposal show", file) + orgs.pass(file, "acme", "birch");
     }
@@ -125,14 +128,17 @@ class GrantCommandsTest {
         String wide = orgs.run("birch", "client add");
         String narrow = orgs.run("birch", "client add --prefix b/x");
         String renewal = "client grant birch --service kv --quota 1KiB";
-        orgs.propose("delta", renewal + " --prefix b/ --strict");
-        assertThat(orgs.fail("delta", renewal + " --prefix b/x --strict --propose", orgs.newMail()))
+        orgs.propose("delta", renewal + " --prefix b/");
+        assertThat(orgs.fail("delta", renewal + " --prefix b/x --propose", orgs.newMail()))
                 .contains("permanently revokes [client-" + wide + "]");
-        assertStrictCommandsRefuse(renewal, "opens all keys to birch");
-        assertThat(vote("client grant birch --service kv --prefix b/x --prefix z --quota 1KiB"))
+        assertCommandsRefuse(renewal, "opens all keys to birch");
+        assertThat(vote("client grant birch --service kv --prefix b/x --prefix z --accept-risks --quota 1KiB"))
                 .contains("[client-" + wide + "]");
         assertThat(orgs.run("birch", "config")).contains("clients [" + narrow + "]");
-        assertThat(orgs.run("birch", "client grant delta --service kv --prefix z/ --quota 1 --propose", orgs.newMail()))
+        assertThat(orgs.run(
+                        "birch",
+                        "client grant delta --service kv --prefix z/ --accept-risks --quota 1 --propose",
+                        orgs.newMail()))
                 .contains("delta can read, overwrite and delete data of birch");
         assertThat(vote("client grant birch --withdraw")).contains("[client-" + narrow + "]");
         assertThat(orgs.run("birch", "config"))
@@ -141,17 +147,17 @@ class GrantCommandsTest {
     }
 
     @Test
-    void strictCommandsRefuseAChangeThatCanBlockItsOwnCorrection() throws Exception {
-        assertStrictCommandsRefuse("params set clockSkewMillis=30", "clockSkewMillis=30 is risky");
-        assertStrictCommandsRefuse("org threshold 4", "has a veto");
+    void commandsRefuseAChangeThatCanBlockItsOwnCorrection() throws Exception {
+        assertCommandsRefuse("params set clockSkewMillis=30", "clockSkewMillis=30 is risky");
+        assertCommandsRefuse("org threshold 4", "has a veto");
     }
 
     @Test
-    void strictCommandsRefuseNewAccessToAllKeysAndATinyLimit() throws Exception {
+    void commandsRefuseNewAccessToAllKeysAndATinyLimit() throws Exception {
         String risk = "Warning: A client without a prefix can read, overwrite and delete";
-        assertStrictCommandsRefuse("client grant acme --service bank --quota 1GiB", risk);
-        assertStrictCommandsRefuse("client add --quota 1GiB --public-key " + ClusterDirectory.placeholderKey(), risk);
-        assertStrictCommandsRefuse("limit 20", "Check the unit");
+        assertCommandsRefuse("client grant acme --service bank --quota 1GiB", risk);
+        assertCommandsRefuse("client add --quota 1GiB --public-key " + ClusterDirectory.placeholderKey(), risk);
+        assertCommandsRefuse("limit 20", "Check the unit");
     }
 
     @Test
@@ -159,31 +165,28 @@ class GrantCommandsTest {
         String add = "client add --prefix own/ --quota 1KiB --public-key ";
         vote(add + ClusterDirectory.placeholderKey());
         Files.deleteIfExists(orgs.dir("cedar").resolve("last-config.json"));
-        assertThat(orgs.fail("cedar", add + ClusterDirectory.placeholderKey() + " --strict --propose", orgs.newMail()))
+        assertThat(orgs.fail("cedar", add + ClusterDirectory.placeholderKey() + " --propose", orgs.newMail()))
                 .contains("Warning: Through a new client, cedar can read, overwrite and delete data of acme");
     }
 
-    private static void assertStrictCommandsRefuse(String command, String risk) throws Exception {
+    private static void assertCommandsRefuse(String command, String risk) throws Exception {
         Path unwritten = orgs.newMail();
-        assertThat(orgs.fail("acme", command + " --strict --propose", unwritten))
-                .contains(risk);
-        Path file = orgs.propose("acme", command);
+        assertThat(orgs.fail("acme", command + " --propose", unwritten)).contains(risk);
+        Path file = orgs.propose("acme", command + " --accept-risks");
         orgs.run("birch", "config");
         assertThat(orgs.run("birch", "proposal show", file)).contains(risk);
-        assertThat(orgs.fail("birch", "proposal approve --strict", file)).contains(risk);
-        assertThat(orgs.fail("birch", "proposal payload --strict", file, unwritten))
-                .contains(risk);
+        assertThat(orgs.fail("birch", "proposal approve", file)).contains(risk);
+        assertThat(orgs.fail("birch", "proposal payload", file, unwritten)).contains(risk);
         List<Path> approvals = orgs.approve("proposal", file, "acme", "birch");
-        assertThat(orgs.fail("acme", "proposal submit --strict", file, approvals))
-                .contains(risk);
+        assertThat(orgs.fail("acme", "proposal submit", file, approvals)).contains(risk);
         assertThat(orgs.run("acme", "proposal status", file)).startsWith("open");
         assertThat(unwritten).doesNotExist();
     }
 
     @Test
     void servicesRestrictWritesReadsBundlesAndEvents() throws Exception {
-        vote("client grant delta --service kv --service bank --quota 1KiB");
-        int id = Integer.parseInt(orgs.run("delta", "client add --strict"));
+        vote("client grant delta --service kv --service bank --accept-risks --quota 1KiB");
+        int id = Integer.parseInt(orgs.run("delta", "client add"));
         Bytes bank = Service.prefix("bank");
         Bytes put = new KvOperation.Put(Bytes.utf8("d"), Bytes.utf8("v")).encode();
         try (PbftClient client = PbftClient.connect(ClientConfig.fromDirectory(orgs.dir("delta"), id))) {

@@ -90,7 +90,7 @@ class KeyReplacementTest {
 
     @Test
     void organizationThatLostItsDirectoryReplacesAllKeys() throws Exception {
-        cluster.pass("client add --org delta --public-key " + newKey("delta"));
+        cluster.pass("client add --accept-risks --org delta --public-key " + newKey("delta"));
         orgs.run("rebuilt", "genesis install", cluster.genesis);
         String clientKey = newKey("rebuilt");
         cluster.pass("key rotate client-0 --public-key " + clientKey);
@@ -113,7 +113,7 @@ class KeyReplacementTest {
     @Test
     void clientKeyIsReplacedAfterALossAndAfterATheft() throws Exception {
         orgs.run("shop", "genesis install", cluster.genesis);
-        cluster.pass("client add --org delta --public-key " + newKey("shop"));
+        cluster.pass("client add --accept-risks --org delta --public-key " + newKey("shop"));
         orgs.run("shop", "key install client-0");
         Path key = orgs.dir("shop").resolve("client-0/key.pem");
 
@@ -151,7 +151,7 @@ class KeyReplacementTest {
         for (int id = 0; id < 4; id++) {
             agents.add("--agent=" + id + "=" + newAgent(id, "agent"));
         }
-        cluster.pass("recover enable --period 1s", agents.toArray());
+        cluster.pass("recover enable --period 1s --accept-risks", agents.toArray());
         Path replacement =
                 cluster.pass("member replace 1 --port " + cluster.ports.get(4) + " --public-key " + newKey("birch"));
         orgs.run("birch", "org join", replacement);

@@ -35,12 +35,13 @@ class LedgerBudgetCommandTest {
 
     @BeforeEach
     void found(@TempDir Path temp) throws Exception {
-        cluster = new FourFounders(temp, "--threshold 2 --parameter ledger=1");
+        cluster = new FourFounders(temp, "--threshold 2 --accept-risks --parameter ledger=1");
         orgs = cluster.orgs;
         genesis = Files.copy(orgs.dir("acme").resolve("cluster.json"), orgs.newMail());
         for (int id = 0; id < 2; id++) {
             String org = FourFounders.NAMES.get(id);
-            pass("client add --quota 1MiB --org " + org + " --public-key " + orgs.run(org, "key generate"));
+            pass("client add --accept-risks --quota 1MiB --org " + org + " --public-key "
+                    + orgs.run(org, "key generate"));
             orgs.run(org, "key install client-" + id);
         }
     }
@@ -73,7 +74,7 @@ class LedgerBudgetCommandTest {
             assertThat(orgs.fail("acme", "put --timeout 10 key late")).contains("ledger budget");
             orgs.run("birch", "put other value");
             // The end of an era certifies all entries, and the next era must keep the usage.
-            pass("org threshold 1");
+            pass("org threshold 1 --accept-risks");
             Eventually.holds("the ledger has the transition", () -> Files.exists(ledger.resolve("eras/0/1")));
             assertThat(orgs.run("acme", "config"))
                     .containsPattern("ledger budget of acme: 2097152 .* so requests wait");

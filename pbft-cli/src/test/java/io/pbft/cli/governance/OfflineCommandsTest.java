@@ -215,8 +215,9 @@ class OfflineCommandsTest {
         Proposal proposal = proposal(Duration.ofDays(1), new Action.SetThreshold(2));
         Path file = mail(proposal);
         Path shortened = orgs.mail(Files.readString(file).substring(0, 100) + "[...]");
-        Path first = thread(List.of(approvals.get(1), file, orgs.mail(orgs.run("acme", "proposal approve", file))));
-        Path second = thread(List.of(shortened, orgs.mail(orgs.run("acme", "proposal approve", first))));
+        Path first = thread(
+                List.of(approvals.get(1), file, orgs.mail(orgs.run("acme", "proposal approve --accept-risks", file))));
+        Path second = thread(List.of(shortened, orgs.mail(orgs.run("acme", "proposal approve --accept-risks", first))));
         assertThat(Documents.approvals(List.of(first, second), file, proposal.signingPayload()))
                 .hasSize(1);
 
@@ -309,10 +310,10 @@ class OfflineCommandsTest {
     }
 
     @Test
-    void strictBuildRefusesARiskyGenesis() throws Exception {
-        assertThat(orgs.fail("acme", "genesis build --strict --threshold 1", DESCRIPTORS))
+    void buildRefusesARiskyGenesis() throws Exception {
+        assertThat(orgs.fail("acme", "genesis build --threshold 1", DESCRIPTORS))
                 .contains("can approve a change alone", "--accept-risks");
-        orgs.run("acme", "genesis build --strict --threshold 3", DESCRIPTORS);
+        orgs.run("acme", "genesis build --threshold 3", DESCRIPTORS);
     }
 
     @ParameterizedTest

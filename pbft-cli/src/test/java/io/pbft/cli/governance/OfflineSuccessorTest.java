@@ -61,7 +61,7 @@ class OfflineSuccessorTest {
                     Files.createDirectories(orgs.dir(org)).resolve("approval"));
             descriptors.add(orgs.create(org, 7_000 + descriptors.size(), Consortium.Custody.FILE));
         }
-        draft = orgs.mail(orgs.run("acme", "genesis build --threshold 3", sources(), descriptors));
+        draft = orgs.mail(orgs.run("acme", "genesis build --accept-risks --threshold 3", sources(), descriptors));
         genesis = Documents.genesis(draft, TextBlock.read(draft));
     }
 
@@ -77,7 +77,8 @@ class OfflineSuccessorTest {
     @Test
     void reviewShowsAParameterThatTheBuilderHasResetToItsDefault() throws Exception {
         String parameter = "--parameter=sessionWindow=" + ProtocolParameters.NEW_CLUSTER.sessionWindow();
-        Path reset = orgs.mail(orgs.run("acme", "genesis build --threshold 3", parameter, sources(), descriptors));
+        Path reset = orgs.mail(
+                orgs.run("acme", "genesis build --accept-risks --threshold 3", parameter, sources(), descriptors));
 
         assertThat(review(draft)).doesNotContain("changes from");
         assertThat(review(reset)).contains("sessionWindow changes from 2048 to");
@@ -158,7 +159,7 @@ class OfflineSuccessorTest {
     void replayFromALaterBackupStillChecksThePredecessorsBackup() throws Exception {
         orgs.run("acme", "genesis install --backup", backup, draft, approvals());
         Path later = orgs.newMail();
-        orgs.run("acme", "backup --id 0", later);
+        orgs.run("acme", "backup --id 0 --accept-risks", later);
         ReplayOptions options =
                 CommandLine.populateCommand(new ReplayOptions(), "--backup=" + later, "--predecessor-backup=" + later);
         String ledger = old.resolve("observer/ledger").toString();
@@ -172,7 +173,7 @@ class OfflineSuccessorTest {
     void replayWithAStateStillChecksThePredecessorsBackup() throws Exception {
         orgs.run("acme", "genesis install --backup", backup, draft, approvals());
         Path wrong = orgs.newMail();
-        orgs.run("acme", "backup --id 0", wrong);
+        orgs.run("acme", "backup --id 0 --accept-risks", wrong);
         openReplay(backup);
         openReplay(backup);
 
@@ -201,7 +202,7 @@ class OfflineSuccessorTest {
     private List<Path> approvals() throws Exception {
         List<Path> approvals = new ArrayList<>();
         for (String org : FOUNDERS) {
-            approvals.add(orgs.mail(orgs.run(org, "genesis approve", draft, sources())));
+            approvals.add(orgs.mail(orgs.run(org, "genesis approve --accept-risks", draft, sources())));
         }
         return approvals;
     }

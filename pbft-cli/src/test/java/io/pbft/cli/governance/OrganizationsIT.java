@@ -177,7 +177,7 @@ class OrganizationsIT {
         assertThat(orgs.fail("delta", "params set sessionsPerClient=32")).contains("Add --propose FILE");
         assertThat(config("delta")).isEqualTo(before);
 
-        Path competing = orgs.propose("delta", "org threshold 2");
+        Path competing = orgs.propose("delta", "org threshold 2 --accept-risks");
         List<Path> competingApprovals = orgs.approve("proposal", competing, "acme", "birch", "delta");
         assertThat(orgs.run("cedar", "proposal show", change))
                 .containsPattern("sessionsPerClient\\s+before +16\\s+after +32");
@@ -301,7 +301,9 @@ class OrganizationsIT {
         updateDirectories("delta");
         orgs.pass(
                 orgs.propose(
-                        "erie", "client add --read-only --public-key " + orgs.run("erie", "key generate", machine)),
+                        "erie",
+                        "client add --read-only --accept-risks --public-key "
+                                + orgs.run("erie", "key generate", machine)),
                 "erie",
                 "birch",
                 "delta");

@@ -44,7 +44,8 @@ class ProposalStatusTest {
     @BeforeAll
     static void found(@TempDir Path temp) throws Exception {
         cluster = new FourFounders(
-                temp, "--threshold 1 --parameter ledger=1 --parameter checkpointInterval=8 --parameter window=32");
+                temp,
+                "--threshold 1 --accept-risks --parameter ledger=1 --parameter checkpointInterval=8 --parameter window=32");
         orgs = cluster.orgs;
     }
 
@@ -85,16 +86,16 @@ class ProposalStatusTest {
         assertThat(orgs.run("birch", "proposal show", tune)).contains(warning, "expel delta", "may be outdated");
         assertThat(orgs.run("birch", "proposal show", expel)).doesNotContain(warning);
         assertThat(orgs.attempt("cedar", "proposal status", tune).err()).contains(warning);
-        assertThat(orgs.fail("birch", "proposal approve --strict", tune)).contains(warning, "--accept-risks");
-        assertThat(orgs.fail("cedar", "params set statusIntervalMillis=251 --strict --propose", orgs.newMail()))
+        assertThat(orgs.fail("birch", "proposal approve", tune)).contains(warning, "--accept-risks");
+        assertThat(orgs.fail("cedar", "params set statusIntervalMillis=251 --propose", orgs.newMail()))
                 .contains(warning, "--accept-risks");
-        assertThat(orgs.fail("delta", "proposal submit --strict", tune, earlyApproval))
-                .contains(warning, "--accept-risks");
-        assertThat(orgs.attempt("cedar", "member cancel --strict --propose", orgs.newMail())
+        assertThat(orgs.fail("delta", "proposal submit", tune, earlyApproval)).contains(warning, "--accept-risks");
+        assertThat(orgs.attempt("cedar", "member cancel --propose", orgs.newMail())
                         .err())
                 .contains(warning, "Wrote")
                 .doesNotContain("Warning");
-        assertThat(orgs.attempt("delta", "proposal submit", tune, earlyApproval).err())
+        assertThat(orgs.attempt("delta", "proposal submit --accept-risks", tune, earlyApproval)
+                        .err())
                 .contains(warning);
 
         assertThat(status(expel)).isEqualTo("stale");
@@ -113,14 +114,14 @@ class ProposalStatusTest {
     }
 
     @Test
-    void strictCommandsPassADeliberateCancellation() throws Exception {
-        Path addition = pass(propose("member add --host 127.0.0.1 --port " + cluster.ports.get(4) + " --public-key "
-                + orgs.run("acme", "key generate")));
+    void commandsPassADeliberateCancellation() throws Exception {
+        Path addition = pass(propose("member add --accept-risks --host 127.0.0.1 --port " + cluster.ports.get(4)
+                + " --public-key " + orgs.run("acme", "key generate")));
         orgs.run("acme", "config");
-        Path cancel = propose("member cancel --strict");
-        Path approval = orgs.mail(orgs.run("acme", "proposal approve --strict", cancel));
+        Path cancel = propose("member cancel");
+        Path approval = orgs.mail(orgs.run("acme", "proposal approve", cancel));
 
-        CommandRun submission = orgs.attempt("acme", "proposal submit --strict", cancel, approval);
+        CommandRun submission = orgs.attempt("acme", "proposal submit", cancel, approval);
 
         assertThat(submission.err()).contains("Note: This proposal cancels the accepted, waiting proposal");
         assertThat(submission.exit()).isZero();
@@ -131,7 +132,7 @@ class ProposalStatusTest {
     void waitFailsIfADifferentProposalAddsTheSameReplica() throws Exception {
         String replica = " --host 127.0.0.1 --port " + cluster.ports.get(5) + " --public-key "
                 + orgs.run("acme", "key generate");
-        Path addition = propose("member add" + replica);
+        Path addition = propose("member add --accept-risks" + replica);
         pass(propose("member replace 3" + replica));
         try (AdminSession session = AdminOptions.connect(new ClusterDirectory(orgs.dir("acme")), List.of())) {
             Reconfiguration replacement = new Reconfiguration(session, new Reconfiguration.Listener() {});
@@ -167,13 +168,16 @@ class ProposalStatusTest {
         assertThat(orgs.fail("acme", "proposal show", addition)).doesNotContain("stale");
 
         orgs.run("birch", "config");
-        assertThat(orgs.run("birch", "proposal show", propose("client add --org delta --prefix sh --public-key KEY")))
+        assertThat(orgs.run(
+                        "birch",
+                        "proposal show",
+                        propose("client add --org delta --accept-risks --prefix sh --public-key KEY")))
                 .contains("delta can read, overwrite and delete data of acme", "revoked client-0");
     }
 
     @Test
     void executedProposalIsNotCalledExpiredAfterItsRecordIsDiscarded() throws Exception {
-        Path missed = expired("org threshold 2");
+        Path missed = expired("org threshold 2 --accept-risks");
         assertThat(status(missed)).isEqualTo("expired");
         Path setting = pass(propose("limit 3GiB"));
         Path era = pass(propose("org threshold 1"));

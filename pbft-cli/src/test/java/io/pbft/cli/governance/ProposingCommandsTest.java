@@ -41,16 +41,15 @@ class ProposingCommandsTest {
         }
         Path genesis = orgs.mail(orgs.run(
                 "acme",
-                "genesis build --threshold 1 --parameter ledger=1",
+                "genesis build --accept-risks --threshold 1 --parameter ledger=1",
                 orgs.mail(orgs.run("acme", create.toString()))));
-        approvedGenesis =
-                List.of(genesis, orgs.approve("genesis", genesis, "acme").get(0));
+        approvedGenesis = List.of(genesis, orgs.mail(orgs.run("acme", "genesis approve --accept-risks", genesis)));
         orgs.run("acme", "genesis install", approvedGenesis);
         for (int id = 0; id < 4; id++) {
             Path pack = new ClusterDirectory(orgs.dir("acme")).publicPackFile(id);
             start("machine", ReplicaPack.unpackIfAbsent(pack, new ClusterDirectory(orgs.dir("machine"))));
         }
-        pass("client add --name shop --public-key " + ClusterDirectory.placeholderKey());
+        pass("client add --accept-risks --name shop --public-key " + ClusterDirectory.placeholderKey());
     }
 
     private static void start(String org, int id) {
@@ -63,7 +62,7 @@ class ProposingCommandsTest {
 
     @ParameterizedTest
     @CsvSource(delimiter = '|', textBlock = """
-            member replace 1 --port 9 --public-key KEY | Remove replica 1 of acme .* Add .* address 127.0.0.1:9
+            member replace 1 --accept-risks --port 9 --public-key KEY | Remove replica 1 of acme .* Add .* 127.0.0.1:9
             member move 1 --host b.example             | after b.example:
             key rotate replica-1 --public-key KEY --force | Set the key of replica 1 of acme before \\w+ after KEY
             key rotate client-0 --public-key KEY       | Change client 0 to owner acme name "shop" key KEY
@@ -95,7 +94,7 @@ class ProposingCommandsTest {
 
     @Test
     void replicaIsAddedCancelledAddedAgainAndRemoved() throws Exception {
-        String add = "member add --host 127.0.0.1 --port " + PORTS.get(4) + " --public-key ";
+        String add = "member add --accept-risks --host 127.0.0.1 --port " + PORTS.get(4) + " --public-key ";
         pass(add + ClusterDirectory.placeholderKey());
         pass("member cancel");
         assertThat(orgs.run("acme", "config")).doesNotContain("joining");
@@ -110,7 +109,7 @@ class ProposingCommandsTest {
         assertThat(removalWarning())
                 .contains("replica 4 does not report its ledger", "data directory of replica 1")
                 .doesNotContain("could lose ledger entries");
-        pass("member remove 4");
+        pass("member remove 4 --accept-risks");
         assertThat(orgs.run("acme", "config")).doesNotContain("replica-4");
     }
 
@@ -120,7 +119,7 @@ class ProposingCommandsTest {
         for (String org : List.of("birch", "cedar")) {
             orgs.run(org, "genesis install", approvedGenesis);
             Path descriptor = orgs.create(org, PORTS.get(port++), Consortium.Custody.FILE);
-            Path admission = orgs.propose("acme", "org admit", descriptor);
+            Path admission = orgs.propose("acme", "org admit --accept-risks", descriptor);
             orgs.pass(admission, "acme");
             orgs.run(org, "org join", admission);
             start(org, 4);
@@ -140,7 +139,7 @@ class ProposingCommandsTest {
     }
 
     private static String removalWarning() throws Exception {
-        CommandRun run = orgs.attempt("acme", "member remove 1 --dry-run --propose", orgs.newMail());
+        CommandRun run = orgs.attempt("acme", "member remove 1 --accept-risks --dry-run --propose", orgs.newMail());
         assertThat(run.exit()).as(run.err()).isZero();
         return run.err();
     }

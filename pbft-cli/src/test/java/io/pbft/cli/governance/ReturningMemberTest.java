@@ -47,7 +47,7 @@ class ReturningMemberTest {
         Path earlier = orgs.mail(orgs.run("west", "org create --name west"));
         PublicKey revoked = ClusterDirectory.placeholderKey();
         cluster.pass("org admit", earlier);
-        cluster.pass("client add --org west --public-key " + revoked);
+        cluster.pass("client add --accept-risks --org west --public-key " + revoked);
         cluster.pass("org expel west");
         cluster.awaitCharter("birch");
         orgs.run("birch", "config");
@@ -82,7 +82,7 @@ class ReturningMemberTest {
                 .contains("Do not rely on that")
                 .doesNotContain("would fail", "(unchanged)");
 
-        cluster.pass("client add --org west --public-key " + ClusterDirectory.placeholderKey());
+        cluster.pass("client add --accept-risks --org west --public-key " + ClusterDirectory.placeholderKey());
         assertThat(orgs.fail("acme", "org restore-identity west.2 --strict --propose", orgs.newMail()))
                 .contains("west already has clients");
     }

@@ -88,7 +88,7 @@ class ServiceBugsIT {
         List<Path> genesis = orgs.found(
                 ORGS,
                 FreePorts.reserveOn("127.0.0.1", ORGS.size()),
-                "--threshold 3 --parameter ledger=1 --parameter eventBytesMax=4000000"
+                "--threshold 3 --accept-risks --parameter ledger=1 --parameter eventBytesMax=4000000"
                         + " --parameter requestTimeoutMillis=120000 --parameter fairnessTimeoutMillis=120000"
                         + " --parameter disconnectedTimeoutMillis=120000 --service",
                 nextJar());
@@ -98,7 +98,7 @@ class ServiceBugsIT {
         orgs.run("shop", "genesis install", genesis);
         Files.copy(orgs.dir("shop").resolve("cluster.json"), temp.resolve("genesis.json"));
         awaitAll("the replicas start", status -> status.connectedReplicas().size() >= 3);
-        pass("client add --name shop --public-key " + orgs.run("shop", "key generate"));
+        pass("client add --accept-risks --name shop --public-key " + orgs.run("shop", "key generate"));
         orgs.run("shop", "key install client-0");
         return ClientConfig.fromDirectory(orgs.dir("shop"), 0)
                 .withDeadline(Duration.ofSeconds(PbftProcess.TIMEOUT_SECONDS));
@@ -192,7 +192,7 @@ class ServiceBugsIT {
     }
 
     private void activateNextJar() throws Exception {
-        pass("service activate", nextJar());
+        pass("service activate --accept-risks", nextJar());
         load.awaitProgress();
         long reached = status(1).orElseThrow().lastExecuted();
         awaitAll("all replicas follow", status -> status.lastExecuted() >= reached);

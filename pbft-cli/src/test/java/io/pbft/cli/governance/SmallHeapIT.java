@@ -56,11 +56,11 @@ class SmallHeapIT {
                 small.awaitErr(line -> line.contains("replica 3 serves"));
                 String change = "params set checkpointInterval=256 window=1024";
 
-                assertThat(orgs.fail("acme", change, "--strict", "--propose", dir.resolve("refused")))
+                assertThat(orgs.fail("acme", change, "--propose", dir.resolve("refused")))
                         .contains(WARNING);
-                Path proposal = orgs.propose("acme", change);
+                Path proposal = orgs.propose("acme", change + " --accept-risks");
                 List<Path> approvals = orgs.approve("proposal", proposal, "acme", "birch", "cedar");
-                assertThat(orgs.fail("acme", "proposal submit --strict", proposal, approvals))
+                assertThat(orgs.fail("acme", "proposal submit", proposal, approvals))
                         .contains(WARNING);
             }
         }

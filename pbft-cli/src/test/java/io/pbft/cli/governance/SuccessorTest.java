@@ -280,11 +280,12 @@ class SuccessorTest {
     @Test
     void founderWithADifferentLimitDoesNotApprove() throws Exception {
         long checkpoint = backUpKilledReplicas().required("seq").asLong();
-        Path draft = orgs.mail(orgs.run("acme", "genesis build --threshold 3", sources(), describeFounders()));
+        Path draft = orgs.mail(
+                orgs.run("acme", "genesis build --accept-risks --threshold 3", sources(), describeFounders()));
 
         assertThat(orgs.fail("birch1", "genesis approve", draft, sources(), "--replay-until", checkpoint))
                 .contains("do not match the genesis", "--replay-until");
-        orgs.run("birch1", "genesis approve", draft, sources(), "--replay-until", Long.MAX_VALUE);
+        orgs.run("birch1", "genesis approve --accept-risks", draft, sources(), "--replay-until", Long.MAX_VALUE);
     }
 
     @Test
@@ -313,7 +314,7 @@ class SuccessorTest {
         putGreeting("kept");
         replicas.stopAll();
         backup = orgs.newMail();
-        orgs.run("acme1", "backup --id 0", backup);
+        orgs.run("acme1", "backup --accept-risks --id 0", backup);
         startAll();
         putGreeting("lost");
         orgs.run("acme1", "backup --id 0", orgs.newMail());
@@ -349,11 +350,11 @@ class SuccessorTest {
             }
         }
         otherBackups.clear();
-        Path draft = orgs.mail(orgs.run("acme1", "genesis build --threshold 3", sources(), descriptors));
+        Path draft = orgs.mail(orgs.run("acme1", "genesis build --accept-risks --threshold 3", sources(), descriptors));
 
         assertThat(orgs.run("birch1", "proposal show", draft, sources()))
                 .contains("Only the backups of 3 replicas", "your replicas");
-        assertThat(orgs.fail("birch1", "genesis approve --strict", draft, sources()))
+        assertThat(orgs.fail("birch1", "genesis approve", draft, sources()))
                 .contains("your replicas", "--accept-risks");
         assertThat(orgs.fail("birch1", "genesis approve", draft, all))
                 .contains("the journals do not match the genesis");
@@ -366,7 +367,8 @@ class SuccessorTest {
             Path dir = old.resolve(FOUNDERS.get(id));
             Files.deleteIfExists(dir.resolve("replica-" + id + "/admin.json"));
             backup = orgs.newMail();
-            report = Json.parse(ClusterFixture.run("backup", "--dir", dir, "--id", id, "--json", backup));
+            report = Json.parse(
+                    ClusterFixture.run("backup", "--accept-risks", "--dir", dir, "--id", id, "--json", backup));
             if (id > 0) {
                 otherBackups.add("--other-backup=" + backup);
             }
@@ -382,7 +384,7 @@ class SuccessorTest {
                 .contains("requires 3 organizations, but only [acme, birch]");
         assertThat(orgs.fail("acme1", "genesis build --threshold 3 --parameter ledger=0", sources(), descriptors))
                 .contains("must keep the ledger");
-        Path draft = orgs.mail(orgs.run("acme1", "genesis build --threshold 3", sources(), descriptors));
+        Path draft = orgs.mail(orgs.run("acme1", "genesis build --accept-risks --threshold 3", sources(), descriptors));
         assertThat(orgs.run("birch1", "proposal show", draft, sources()))
                 .contains("3 of acme, birch, cedar, delta", "delta is expelled", " ago");
         assertThat(orgs.fail("birch1", "genesis approve", draft)).contains("initial state is unverified");
@@ -420,7 +422,7 @@ class SuccessorTest {
     void restoreAndDoctorReportTheDroppedCharter() throws Exception {
         CommandRun restore = orgs.attempt(
                 "single",
-                "restore",
+                "restore --accept-risks",
                 backup,
                 IntStream.range(0, 4)
                         .mapToObj(id -> "--replica=127.0.0.1:" + ports.next())
@@ -484,11 +486,11 @@ class SuccessorTest {
 
     /** Returns the review. Birch's replica has a separate machine, and Cedar installs the genesis without the backup. */
     private String found() throws Exception {
-        Path draft =
-                orgs.mail(orgs.run("acme", "genesis build --threshold 3", sources(), buildOptions, describeFounders()));
+        Path draft = orgs.mail(orgs.run(
+                "acme", "genesis build --accept-risks --threshold 3", sources(), buildOptions, describeFounders()));
         List<Path> approvals = new ArrayList<>();
         for (String org : FOUNDERS) {
-            approvals.add(orgs.mail(orgs.run(org + generation, "genesis approve", draft, sources())));
+            approvals.add(orgs.mail(orgs.run(org + generation, "genesis approve --accept-risks", draft, sources())));
         }
         for (String org : List.of("acme", "birch", "cedar", "shop")) {
             orgs.run(org + generation, "genesis install", draft, approvals);

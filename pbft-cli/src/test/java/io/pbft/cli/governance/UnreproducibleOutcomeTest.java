@@ -79,14 +79,14 @@ class UnreproducibleOutcomeTest {
         jar = TestJars.withNestedClasses(temp, UnreproducibleEcho.class, 1);
         genesis = found("", List.of("--parameter=ledger=1", "--service=" + jar), List.of(), List.of());
         System.setProperty(UnreproducibleEcho.PROPERTY, "confirmed");
-        pass("client add --public-key " + orgs.run("acme", "key generate"));
+        pass("client add --accept-risks --public-key " + orgs.run("acme", "key generate"));
         orgs.run("acme", "key install client-0");
         try (PbftClient client = connect(genesis)) {
             client.call(echo("fixed"));
             beforeDifferences = backUp();
             client.call(echo("hidden"));
             afterHiddenWrite = backUp();
-            pass("org threshold 4");
+            pass("org threshold 4 --accept-risks");
             client.call(echo("result"));
             afterResult = backUp();
             client.call(echo("fixed"));
@@ -280,7 +280,7 @@ class UnreproducibleOutcomeTest {
             descriptors.add(
                     orgs.mail(orgs.run(org + suffix, "org create --name", org, "--replica=127.0.0.1:" + ports.next())));
         }
-        Path draft = orgs.mail(orgs.run("acme", "genesis build --threshold 3", build, descriptors));
+        Path draft = orgs.mail(orgs.run("acme", "genesis build --accept-risks --threshold 3", build, descriptors));
         List<Path> approvals = new ArrayList<>();
         for (String org : ORGS) {
             approvals.add(orgs.mail(orgs.run(org + suffix, "genesis approve", draft, approve)));
@@ -316,7 +316,7 @@ class UnreproducibleOutcomeTest {
 
     private Path backUp() throws Exception {
         Path file = orgs.newMail();
-        orgs.run("acme", "backup --id 0", file);
+        orgs.run("acme", "backup --accept-risks --id 0", file);
         return file;
     }
 
@@ -326,7 +326,8 @@ class UnreproducibleOutcomeTest {
     }
 
     private CommandRun export(Path backup, Object... options) throws Exception {
-        CommandRun run = orgs.attempt("acme", "export --replay-service", jar, "--backup", backup, List.of(options));
+        CommandRun run = orgs.attempt(
+                "acme", "export --accept-risks --replay-service", jar, "--backup", backup, List.of(options));
         assertThat(run.exit()).as(run.err()).isZero();
         return run;
     }
@@ -344,7 +345,7 @@ class UnreproducibleOutcomeTest {
 
     private String restoredValue(Path backup, Object... options) throws Exception {
         Path dir = orgs.newMail();
-        orgs.run("acme", "restore --dir", dir, "--config", genesis, backup, List.of(options));
+        orgs.run("acme", "restore --accept-risks --dir", dir, "--config", genesis, backup, List.of(options));
         try (LmdbStateStore store = LmdbStateStore.open(dir.resolve("replica-0"), Runnable::run, failure -> {})) {
             return store.state().get(echo("journaled")).orElseThrow().toUtf8();
         }

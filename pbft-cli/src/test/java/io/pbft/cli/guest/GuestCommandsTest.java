@@ -69,7 +69,7 @@ class GuestCommandsTest {
         assertThat(failure("cat", "web", "/missing", "--client", owner)).contains("has no regular file /missing");
 
         // At the size limit, a guest keeps running and can be inspected and restarted, but no guest can start.
-        succeed(CommandRun.of("limit", "--dir", dir, 1));
+        succeed(CommandRun.of("limit", "--accept-risks", "--dir", dir, 1));
         assertThat(failure("start", "second", "--client", owner, "--image", image, "--", "/server"))
                 .contains("size limit is exceeded");
         assertThat(failure("restart", "web", "--client", owner, "--memory", 512))
@@ -89,7 +89,7 @@ class GuestCommandsTest {
         assertThat(failure("restart", "web", "--client", owner, "--", "/forks")).contains("number 220", "cannot fork");
         assertThat(failure("restart", "web", "--client", owner, "--", "/exits")).doesNotContain("220", "fork");
         assertThat(success("status")).containsOnlyOnce("status 3");
-        succeed(CommandRun.of("limit", "--dir", dir, 1));
+        succeed(CommandRun.of("limit", "--accept-risks", "--dir", dir, 1));
         success("remove", "web");
         assertThat(success("status")).contains("There are no guests.");
     }

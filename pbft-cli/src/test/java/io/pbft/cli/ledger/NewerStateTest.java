@@ -48,7 +48,8 @@ class NewerStateTest {
     }
 
     private CommandRun restore(byte[] backup) throws IOException {
-        return CommandRun.of("restore", "--dir", temp.resolve("new"), Files.write(temp.resolve("backup"), backup));
+        return CommandRun.of(
+                "restore", "--accept-risks", "--dir", temp.resolve("new"), Files.write(temp.resolve("backup"), backup));
     }
 
     /** An incomplete cluster would block the next attempt, which the message advises. */

@@ -193,8 +193,8 @@ class TimerLedgerTest {
     }
 
     private CommandRun restore(Path restored, Path jar, String... options) {
-        List<Object> words =
-                new ArrayList<>(List.of("restore", "--dir", restored, "--replay-service", jar, temp.resolve("backup")));
+        List<Object> words = new ArrayList<>(List.of(
+                "restore", "--accept-risks", "--dir", restored, "--replay-service", jar, temp.resolve("backup")));
         words.addAll(List.of(options));
         FreePorts.reserveOn("127.0.0.1", 4).forEach(port -> words.add("--replica=127.0.0.1:" + port));
         return CommandRun.of(words.toArray());

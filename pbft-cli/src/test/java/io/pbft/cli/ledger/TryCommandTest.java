@@ -70,7 +70,7 @@ class TryCommandTest {
                     () -> ServiceJar.load(legacy)
                             .addTo(BuiltInServices.of(config))
                             .withJars(JarStore.of(notes)));
-            run("service", "activate", "--dir", dir, notes);
+            run("service", "activate", "--accept-risks", "--dir", dir, notes);
             run("limit", "--dir", dir, "2MiB");
             for (String key : List.of("a", "b", "c")) {
                 client.call(TrialJars.request("notes", key));

@@ -142,7 +142,7 @@ class BackupIT {
 
     private void restoresTo(Path dir) throws Exception {
         List<Integer> ports = FreePorts.reserveOn("127.0.0.1", 4);
-        List<Object> words = new ArrayList<>(List.of("restore", "--dir", dir, backup()));
+        List<Object> words = new ArrayList<>(List.of("restore", "--accept-risks", "--dir", dir, backup()));
         ports.forEach(port -> words.addAll(List.of("--replica", "127.0.0.1:" + port)));
         CommandRun restored = CommandRun.of(words.toArray());
         assertThat(restored.exit()).as(restored.err()).isZero();

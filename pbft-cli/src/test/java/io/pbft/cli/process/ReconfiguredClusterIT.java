@@ -79,7 +79,8 @@ class ReconfiguredClusterIT {
         takeBackup(3);
         REPLICAS.stop(3);
         run("put", "--dir", dir, "late", "write");
-        stoppedBackup = run("backup", "--dir", dir, "--id", 3, "--json", temp.resolve("stopped.backup"));
+        stoppedBackup =
+                run("backup", "--accept-risks", "--dir", dir, "--id", 3, "--json", temp.resolve("stopped.backup"));
     }
 
     private static CommandRun run(Object... words) {
@@ -119,7 +120,7 @@ class ReconfiguredClusterIT {
             run("verify", "--config", config(era), backup(3));
         }
         run("verify", "--config", config(0), backup(1));
-        run("restore", "--dir", temp.resolve("restored"), "--config", config(0), backup(3));
+        run("restore", "--accept-risks", "--dir", temp.resolve("restored"), "--config", config(0), backup(3));
         assertThat(run("export", "--dir", config(0).getParent(), "--backup", backup(3), "greeting")
                         .out())
                 .isEqualTo("{\"key\":\"greeting\",\"value\":\"hello\"}\n");
@@ -223,7 +224,8 @@ class ReconfiguredClusterIT {
         Path target = temp.resolve("piped/cluster");
         Path pipe = temp.resolve("pipe");
         String shell = "mkfifo '%1$s'; cat '%2$s' > '%1$s' & exec < '%1$s'".formatted(pipe, backup(3));
-        try (PbftProcess restore = PbftProcess.startAfter(shell, "restore", "--dir", target, "--json", "-")) {
+        try (PbftProcess restore =
+                PbftProcess.startAfter(shell, "restore", "--accept-risks", "--dir", target, "--json", "-")) {
             PbftProcess.Result result = restore.result();
             assertThat(result.exit()).as(result.err()).isZero();
             assertThat(Json.parse(result.out()).at("/backup/entries").asLong()).isEqualTo(head(3).entryCount());
@@ -243,7 +245,8 @@ class ReconfiguredClusterIT {
 
     @Test
     void backupToAFullDiskFails() throws Exception {
-        try (PbftProcess backup = PbftProcess.startAfter("exec > /dev/full", "backup", "--dir", dir, "--id", 3, "-")) {
+        try (PbftProcess backup =
+                PbftProcess.startAfter("exec > /dev/full", "backup", "--accept-risks", "--dir", dir, "--id", 3, "-")) {
             PbftProcess.Result result = backup.result();
             assertThat(result.exit()).isEqualTo(2);
             assertThat(result.err()).contains("cannot write to standard output");

@@ -45,16 +45,16 @@ class SidecarBackupIT {
                 ReplicaServer second = start(cluster, dir, 2)) {
             ClusterFixture.run("put", "--dir", dir, "--timeout", PbftProcess.TIMEOUT_SECONDS, "k", "acknowledged");
 
-            PbftProcess.Result sidecar = shell(CONTAINER + pbft + backup + "sidecar --strict");
+            PbftProcess.Result sidecar = shell(CONTAINER + pbft + backup + "sidecar");
             assertThat(sidecar.exit()).as(sidecar.err()).isZero();
             assertThat(ClusterFixture.run("export", "--dir", dir, "--backup", temp.resolve("sidecar")))
                     .contains("acknowledged");
 
-            PbftProcess.Result ownNetwork = shell(CONTAINER + " -n" + pbft + backup + "isolated");
+            PbftProcess.Result ownNetwork = shell(CONTAINER + " -n" + pbft + backup + "isolated --accept-risks");
             assertThat(ownNetwork.exit()).as(ownNetwork.err()).isZero();
             assertThat(ownNetwork.err()).contains("Warning: ", "network");
 
-            PbftProcess.Result refused = shell(CONTAINER + " -n" + pbft + backup + "refused --strict");
+            PbftProcess.Result refused = shell(CONTAINER + " -n" + pbft + backup + "refused");
             assertThat(refused.exit()).as(refused.err()).isEqualTo(1);
 
             try (PbftProcess sameId = PbftProcess.startAfter(

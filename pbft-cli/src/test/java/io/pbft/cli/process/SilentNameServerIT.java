@@ -74,7 +74,7 @@ class SilentNameServerIT {
 
     @Test
     void threeReplicasServeCommandsAndChangeEras() throws Exception {
-        List<Object> init = new ArrayList<>(List.of("init", "--dir", dir));
+        List<Object> init = new ArrayList<>(List.of("init", "--accept-risks", "--dir", dir));
         List<Integer> ports = FreePorts.reserveOn("127.0.0.1", 4);
         for (int id = 0; id < 4; id++) {
             init.addAll(List.of("--replica", (id == 1 ? "silent.test:" : "127.0.0.1:") + ports.get(id)));

@@ -190,7 +190,7 @@ class TutorialIT {
         offer.withObject("/envelopes/delta").put("ciphertext", unsealed.toByteArray());
         assertThat(callSale(gateway, Map.of("type", "Act", "user", "u17", "step", offer)))
                 .hasToString("{\"type\":\"Done\"}");
-        run("./pbft backup --strict --dir cedar sale.backup\n", dir);
+        run("./pbft backup --dir cedar sale.backup\n", dir);
         stopServers();
 
         Bytes salt = Bytes.copyOf(Files.readAllBytes(temp.resolve("deal.terms")), 0, 32);

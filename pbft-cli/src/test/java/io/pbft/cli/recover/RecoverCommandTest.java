@@ -102,13 +102,20 @@ class RecoverCommandTest {
         run("put", "--dir", dir, "key", "value", "--receipt", temporary.resolve("receipt"), "--receipt-from-era", 0);
         run("verify", "--config", oldConfig, temporary.resolve("receipt"));
         run("backup", "--dir", data(0), temporary.resolve("backup"));
-        run("restore", "--dir", temporary.resolve("restored"), "--config", oldConfig, temporary.resolve("backup"));
+        run(
+                "restore",
+                "--accept-risks",
+                "--dir",
+                temporary.resolve("restored"),
+                "--config",
+                oldConfig,
+                temporary.resolve("backup"));
         run("status", "--dir", dir);
         operator.replaceConfig(enabled);
         run("params", "set", "--dir", dir, "pipelineDepth=7");
         assertThat(operator.readNewestConfig().era().recovery().agents()).hasSize(4);
 
-        CommandRun risky = CommandRun.of("recover", "enable", "--dir", dir, "--key-lifetime", "2s");
+        CommandRun risky = CommandRun.of("recover", "enable", "--accept-risks", "--dir", dir, "--key-lifetime", "2s");
         assertThat(risky.exit()).as(risky.err()).isZero();
         assertThat(risky.err()).contains("all clients stop");
         assertThatThrownBy(() -> incrementUntilFailure(operator.readNewestConfig(), clientKey))
@@ -168,7 +175,8 @@ class RecoverCommandTest {
 
     /** Gives each replica its own directory and agent, and returns the command that enables recovery. */
     private List<Object> startReplicas(ClusterDirectory operator, int count) throws IOException {
-        List<Object> enable = new ArrayList<>(List.of("recover", "enable", "--dir", operator.path(), "--period", "1s"));
+        List<Object> enable = new ArrayList<>(
+                List.of("recover", "enable", "--accept-risks", "--dir", operator.path(), "--period", "1s"));
         for (int id = 0; id < count; id++) {
             Files.copy(operator.configFile(), Files.createDirectory(data(id)).resolve("cluster.json"));
             Files.move(

@@ -130,7 +130,8 @@ class ReleasedDataTest {
                 .isEqualTo(entriesInBackup());
 
         Path dir = temp.resolve("restored");
-        List<Object> restore = new ArrayList<>(List.of("restore", "--dir", dir, "--config", secondEra, backup));
+        List<Object> restore =
+                new ArrayList<>(List.of("restore", "--accept-risks", "--dir", dir, "--config", secondEra, backup));
         FreePorts.reserveOn("127.0.0.1", 4).forEach(port -> restore.addAll(List.of("--replica", "127.0.0.1:" + port)));
         run(restore.toArray());
         start(dir, 0, 1, 2, 3);

@@ -85,11 +85,12 @@ class ReleasedEscrowsTest {
     @Tag("slow")
     void oldAndNewBackupOfAKilledReplicaHaveTheJournaledOutcome() throws IOException {
         Files.delete(ReplicaFolder.of(acme, 0).admin());
-        run("backup", "--dir", acme, "--id", 0, root.resolve("new.backup"));
+        run("backup", "--dir", acme, "--accept-risks", "--id", 0, root.resolve("new.backup"));
         for (String name : List.of("stopped-0.backup", "new.backup")) {
             Path rows = root.resolve(name + ".jsonl");
             run(
                     "export",
+                    "--accept-risks",
                     "--dir=" + acme,
                     "--backup=" + root.resolve(name),
                     "--replay-service=" + jars,
@@ -188,17 +189,24 @@ class ReleasedEscrowsTest {
     static CommandRun decide(Path root, Object... change) throws IOException {
         Path acme = root.resolve("acme");
         Path proposal = Files.createTempDirectory(root, "mail").resolve("proposal");
-        Object[] propose = Stream.concat(Stream.of(change), Stream.of("--dir", acme, "--propose", proposal))
+        Object[] propose = Stream.concat(
+                        Stream.of(change), Stream.of("--accept-risks", "--dir", acme, "--propose", proposal))
                 .toArray();
         Eventually.holds(
                 "the replicas are ready for " + List.of(change),
                 () -> CommandRun.of(propose).exit() == 0);
         StringBuilder approvals = new StringBuilder();
         for (String founder : FOUNDERS) {
-            approvals.append(run("proposal", "approve", "--dir", root.resolve(founder), proposal));
+            approvals.append(run("proposal", "approve", "--accept-risks", "--dir", root.resolve(founder), proposal));
         }
         return CommandRun.of(
-                "proposal", "submit", "--dir", acme, proposal, Files.writeString(root.resolve("approvals"), approvals));
+                "proposal",
+                "submit",
+                "--accept-risks",
+                "--dir",
+                acme,
+                proposal,
+                Files.writeString(root.resolve("approvals"), approvals));
     }
 
     private void assertBackup(String file, int seq, int entries) {

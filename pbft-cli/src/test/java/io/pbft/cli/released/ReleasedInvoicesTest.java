@@ -127,7 +127,7 @@ class ReleasedInvoicesTest {
     @Test
     void oldAndNewBackupOfAKilledReplicaHaveTheLastWrite() throws IOException {
         Files.delete(ReplicaFolder.of(acme, 0).admin());
-        run("backup", "--dir", acme, "--id", 0, root.resolve("new.backup"));
+        run("backup", "--dir", acme, "--accept-risks", "--id", 0, root.resolve("new.backup"));
         for (String name : List.of("stopped.backup", "new.backup")) {
             assertThat(verify(name).path("journal").findValuesAsText("seq")).endsWith("1361");
             Path backup = root.resolve(name);

@@ -61,6 +61,7 @@ class ReleasedTicketsTest {
         Path rows = root.resolve("rows.jsonl");
         run(
                 "export",
+                "--accept-risks",
                 "--dir=" + dir,
                 "--backup=" + root.resolve("stopped.backup"),
                 "--replay-service=" + jars,

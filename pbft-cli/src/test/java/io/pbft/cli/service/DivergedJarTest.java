@@ -51,7 +51,7 @@ class DivergedJarTest {
         Path jar = TestJars.buggy(temp);
         NewCluster.local(4).in(dir);
         start(dir, List.of(jar));
-        ClusterFixture.run("service", "activate", "--dir", dir, jar);
+        ClusterFixture.run("service", "activate", "--accept-risks", "--dir", dir, jar);
         try (PbftClient client = PbftClient.connect(ClientConfig.fromDirectory(dir, 0))) {
             var unused = client.submit(echo("differ"));
             awaitHeldReplies();
@@ -101,7 +101,7 @@ class DivergedJarTest {
         Path corrected = TestJars.pinned(temp, 2, "corrected");
         int interval = NewCluster.local(4).in(dir).parameters().checkpointInterval();
         start(dir, List.of(jar));
-        ClusterFixture.run("service", "activate", "--dir", dir, jar, "--no-confirm-outcomes");
+        ClusterFixture.run("service", "activate", "--accept-risks", "--dir", dir, jar, "--no-confirm-outcomes");
         long seq;
         try (PbftClient client = PbftClient.connect(ClientConfig.fromDirectory(dir, 0))) {
             callUntil(client, interval);
@@ -126,7 +126,7 @@ class DivergedJarTest {
                 .contains("does not have a signed checkpoint 1");
 
         Path backup = temp.resolve("backup");
-        ClusterFixture.run("backup", "--dir", dir, "--id", 0, backup);
+        ClusterFixture.run("backup", "--accept-risks", "--dir", dir, "--id", 0, backup);
         JsonNode write = onlyDifference(() ->
                 ClusterFixture.run("export", "--dir", dir, "--backup", backup, "--replay-service", jar, "--changes"));
         assertThat(write.toString()).contains("\"seq\":" + seq + ",\"index\":0,\"client\":0,", "\"key\":\"order\"");
@@ -136,6 +136,7 @@ class DivergedJarTest {
         int port = ClusterFixture.reserveFourPorts();
         ClusterFixture.run(
                 "restore",
+                "--accept-risks",
                 "--dir",
                 restored,
                 "--base-port",
@@ -145,7 +146,7 @@ class DivergedJarTest {
                 "--allow-different-outcomes",
                 backup);
         start(restored, List.of(jar, corrected));
-        ClusterFixture.run("service", "activate", "--dir", restored, corrected);
+        ClusterFixture.run("service", "activate", "--accept-risks", "--dir", restored, corrected);
         assertThat(ClusterFixture.run("get", "--dir", restored, "acknowledged")).isEqualTo("kept");
     }
 

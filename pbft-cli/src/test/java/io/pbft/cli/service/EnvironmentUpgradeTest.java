@@ -82,10 +82,9 @@ class EnvironmentUpgradeTest {
         Path first = TableJars.write(temp, 1, EDITS);
         Path second = TableJars.write(temp, 2, EDITS);
         startAtLevel5(dir);
-        assertThat(CommandRun.of("service", "activate", "--dir", dir, first, "--strict")
-                        .err())
+        assertThat(CommandRun.of("service", "activate", "--dir", dir, first).err())
                 .contains("reads the clock", "new HashSet has an order", "Nothing was changed");
-        ClusterFixture.run("service", "activate", "--dir", dir, first, "--strict", "--accept-risks");
+        ClusterFixture.run("service", "activate", "--dir", dir, first, "--accept-risks");
         try (PbftClient client = PbftClient.connect(ClientConfig.fromDirectory(dir, 0))) {
             client.call(Service.prefix("shop").concat(Bytes.utf8("fill 0 300")));
         }
@@ -95,7 +94,7 @@ class EnvironmentUpgradeTest {
         ClusterFixture.run("upgrade", "activate", "--dir", dir, "--service", "pbft-features=6");
         assertThat(tryOnNewBackup(dir, second, "level-6").out())
                 .contains("cannot read the row", "1000", "failed the trial");
-        assertThat(CommandRun.of("service", "activate", "--dir", dir, second, "--dry-run")
+        assertThat(CommandRun.of("service", "activate", "--dir", dir, second, "--dry-run", "--accept-risks")
                         .err())
                 .contains("first version at feature level 6")
                 .doesNotContain("has an order");

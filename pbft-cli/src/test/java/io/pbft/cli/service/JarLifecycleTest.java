@@ -103,13 +103,15 @@ class JarLifecycleTest {
                         .err())
                 .contains("Note: native.jar: libfast.so: native code");
 
-        Path proposal = propose("service", "activate", second, "--no-confirm-outcomes", "--min-steps=65536");
+        Path proposal =
+                propose("service", "activate", second, "--no-confirm-outcomes", "--accept-risks", "--min-steps=65536");
         assertThat(run("proposal", "show", "--dir", temp.resolve("b"), proposal))
                 .contains("version 2 of the service echo", TestJars.sha256(second), TestJars.sha256(first));
         TestJars.pinned(jars(0), 2, "two");
         TestJars.pinned(jars(1), 2, "two");
         TestJars.pinned(jars(2), 2, "unapproved");
-        assertThat(submit(proposal).err()).contains("replica 2 lacks the jar; replica 3 lacks the jar");
+        assertThat(submit(proposal, "--accept-risks").err())
+                .contains("replica 2 lacks the jar; replica 3 lacks the jar");
         assertThat(run("upgrade", "status", "--dir", a))
                 .contains("service echo: version 1, sha256 " + TestJars.sha256(first))
                 .contains("replicas [0, 1] hold version 2 of the service echo (sha256 " + TestJars.sha256(second));
@@ -118,7 +120,7 @@ class JarLifecycleTest {
         TestJars.pinned(jars(2), 2, "two");
         Path rival = propose("service", "activate", TestJars.pinned(temp.resolve("rival"), 2, "rival"));
         assertThat(run("proposal", "status", "--dir", a, proposal)).startsWith("open");
-        assertThat(submit(proposal).exit()).isZero();
+        assertThat(submit(proposal, "--accept-risks").exit()).isZero();
         assertThat(run("proposal", "status", "--dir", a, proposal)).startsWith("executed");
         assertThat(run("proposal", "status", "--dir", a, rival)).startsWith("stale");
         assertThat(call()).isEqualTo("two");
@@ -174,7 +176,15 @@ class JarLifecycleTest {
         assertThat(call()).isEqualTo("two");
         assertThat(run("config", "--dir", dir))
                 .contains("echo: version 2, not pinned, sha256 " + TestJars.sha256(both));
-        assertThat(run("service", "activate", "--dir", dir, third, "--no-confirm-outcomes", "--min-steps=65536"))
+        assertThat(run(
+                        "service",
+                        "activate",
+                        "--dir",
+                        dir,
+                        third,
+                        "--no-confirm-outcomes",
+                        "--accept-risks",
+                        "--min-steps=65536"))
                 .contains(TestJars.sha256(third));
         assertThat(call()).isEqualTo("three");
 
@@ -286,7 +296,7 @@ class JarLifecycleTest {
 
         replicas.stopAll();
         Path restored = temp.resolve("restored");
-        List<Object> restore = new ArrayList<>(List.of("restore", "--dir", restored, backup));
+        List<Object> restore = new ArrayList<>(List.of("restore", "--accept-risks", "--dir", restored, backup));
         FreePorts.reserveOn("127.0.0.1", 4).forEach(port -> restore.add("--replica=127.0.0.1:" + port));
         run(restore.toArray());
         client = ClientConfig.fromDirectory(restored, 0);
@@ -316,7 +326,8 @@ class JarLifecycleTest {
     }
 
     private void assertReviewWarnsOfAnOmittedOptOut(Path dir) throws IOException {
-        Path proposal = propose("service", "activate", TestJars.pinned(temp.resolve("third"), 3, "three"));
+        Path proposal =
+                propose("service", "activate", TestJars.pinned(temp.resolve("third"), 3, "three"), "--accept-risks");
         assertThat(run("proposal", "show", "--dir", dir, proposal))
                 .contains("pass --no-confirm-outcomes", "--min-steps");
     }
@@ -350,14 +361,13 @@ class JarLifecycleTest {
         for (int id = 0; id < 4; id++) {
             start(dir, id, jars(0));
         }
-        run("service", "activate", "--dir", dir, jar, "--strict", "--max-depth", 900);
+        run("service", "activate", "--dir", dir, jar, "--max-depth", 900);
         replicas.awaitAll(
                 "all replicas report the jar",
                 status -> status.services().active().stream()
                         .anyMatch(service -> service.name().equals("echo")));
         Path next = TestJars.pinned(jars(0), 2, "two");
-        assertThat(CommandRun.of("service", "activate", "--dir", dir, next, "--strict")
-                        .err())
+        assertThat(CommandRun.of("service", "activate", "--dir", dir, next).err())
                 .contains("pass --max-depth 900", "Nothing was changed");
         String pinned = CommandRun.of("upgrade", "activate", "--dir", dir, "--service", "echo=2")
                 .err();
@@ -432,8 +442,8 @@ class JarLifecycleTest {
     /** Founds and starts a cluster of four organizations, and registers a client. */
     private void found(Path jar, boolean installsJar) throws IOException {
         List<Integer> ports = List.copyOf(FreePorts.reserveOn("127.0.0.1", 4));
-        List<Object> build =
-                new ArrayList<>(List.of("genesis", "build", "--threshold=3", "--parameter=ledger=1", "--service", jar));
+        List<Object> build = new ArrayList<>(List.of(
+                "genesis", "build", "--accept-risks", "--threshold=3", "--parameter=ledger=1", "--service", jar));
         for (int id = 0; id < 4; id++) {
             String name = ORGANIZATIONS.get(id);
             build.add(save(run(
@@ -461,11 +471,14 @@ class JarLifecycleTest {
         }
         replicas.awaitConnected();
         Bytes secret = Digest.of(Bytes.utf8("client")).toBytes();
-        assertThat(submit(propose(
-                                "client",
-                                "add",
-                                "--public-key",
-                                new Ed25519().signer(secret).publicKey()))
+        assertThat(submit(
+                                propose(
+                                        "client",
+                                        "add",
+                                        "--accept-risks",
+                                        "--public-key",
+                                        new Ed25519().signer(secret).publicKey()),
+                                "--accept-risks")
                         .exit())
                 .isZero();
         client = ClientConfig.of(config(temp.resolve("a")), 0, secret);
@@ -478,16 +491,18 @@ class JarLifecycleTest {
         return file;
     }
 
+    /** The approvers have saved no configuration, so they cannot compare an activation with the active version. */
     private List<Path> approve(String kind, Path file) throws IOException {
         List<Path> approvals = new ArrayList<>();
         for (String name : ORGANIZATIONS) {
-            approvals.add(save(run(kind, "approve", "--dir", temp.resolve(name), file)));
+            approvals.add(save(run(kind, "approve", "--accept-risks", "--dir", temp.resolve(name), file)));
         }
         return approvals;
     }
 
-    private CommandRun submit(Path proposal) throws IOException {
-        Stream<Object> command = Stream.of("proposal", "submit", "--dir", temp.resolve("a"), proposal);
+    private CommandRun submit(Path proposal, String... options) throws IOException {
+        Stream<Object> command = Stream.concat(
+                Stream.of("proposal", "submit", "--dir", temp.resolve("a"), proposal), Stream.of(options));
         return CommandRun.of(
                 Stream.concat(command, approve("proposal", proposal).stream()).toArray());
     }
@@ -561,8 +576,7 @@ class JarLifecycleTest {
 
     /** Takes a backup, and returns its standard error. */
     private String backupNotes(Path dir) {
-        CommandRun backup =
-                CommandRun.of("backup", "--strict", "--dir", dir, "--id", 0, temp.resolve("file-" + files++));
+        CommandRun backup = CommandRun.of("backup", "--dir", dir, "--id", 0, temp.resolve("file-" + files++));
         assertThat(backup.exit()).as(backup.err()).isZero();
         assertThat(backup.out()).hasLineCount(2).doesNotContain("SHA-256");
         return backup.err();

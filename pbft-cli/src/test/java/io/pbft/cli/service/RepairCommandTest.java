@@ -53,6 +53,7 @@ import java.util.TreeMap;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.BooleanSupplier;
 import java.util.stream.IntStream;
+import java.util.stream.Stream;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
@@ -96,7 +97,7 @@ class RepairCommandTest {
         cluster = ClusterConfig.read(file, new Ed25519());
         IntStream.range(0, 4).forEach(each -> ReplicaFolder.of(dir, each).keepFirstCluster(cluster));
         IntStream.range(0, 4).forEach(this::restart);
-        run("service", "activate", "--dir", dir, buggy, "--no-confirm-outcomes=" + !confirms);
+        run("service", "activate", "--dir", dir, buggy, "--accept-risks", "--no-confirm-outcomes=" + !confirms);
         run("put", "--dir", dir, "deleted", "1");
         run("backup", "--dir", dir, temp.resolve("early.backup"));
         long stable = cluster.parameters().checkpointInterval();
@@ -247,9 +248,8 @@ class RepairCommandTest {
                 .contains("changed when a restart");
         assertThat(run("repair", "prepare", "--dir", dir, "--id", 1, "--allow-loss", repair))
                 .doesNotContain("Dropped operations");
-        assertThat(failure("proposal", "approve", "--strict", "--dir", dir, repair))
-                .contains("permits the loss");
-        completeRepair();
+        assertThat(failure("proposal", "approve", "--dir", dir, repair)).contains("permits the loss");
+        completeRepair("--accept-risks");
     }
 
     @Test
@@ -271,7 +271,7 @@ class RepairCommandTest {
         assertThat(run("repair", "prepare", "--dir", dir, "--allow-loss", repair))
                 .contains("only an absent replica");
         assertThat(prepared().resumeSeq()).isGreaterThan(first.resumeSeq());
-        completeRepair();
+        completeRepair("--accept-risks");
     }
 
     @Test
@@ -283,7 +283,7 @@ class RepairCommandTest {
         run("repair", "apply", "--dir", dir, "--id", id, repair, approve());
         System.setProperty(BuggyEcho.RELEASED, "true");
         long slow = awaitExecution(id, "loop");
-        assertThat(failure("proposal", "approve", "--strict", "--dir", dir, repair))
+        assertThat(failure("proposal", "approve", "--dir", dir, repair))
                 .contains("cannot accept this repair", "--accept-risks");
 
         restart(id);
@@ -313,7 +313,7 @@ class RepairCommandTest {
 
         assertThat(run("repair", "prepare", "--dir", dir, "--allow-loss", repair))
                 .contains("any acknowledged result");
-        completeRepair();
+        completeRepair("--accept-risks");
     }
 
     @Test
@@ -442,15 +442,18 @@ class RepairCommandTest {
                 .reduce(0, Math::max);
     }
 
-    private void completeRepair() throws IOException {
-        Path approval = approve();
+    private void completeRepair(String... options) throws IOException {
+        Path approval = approve(options);
         IntStream.range(0, 3).forEach(id -> apply(id, approval));
         assertThat(run("get", "--dir", dir, "--timeout", PbftProcess.TIMEOUT_SECONDS, "acknowledged"))
                 .isEqualTo("kept");
     }
 
-    private Path approve() throws IOException {
-        return Files.writeString(temp.resolve("approval"), run("proposal", "approve", "--dir", dir, repair));
+    private Path approve(String... options) throws IOException {
+        Stream<Object> command = Stream.of("proposal", "approve", "--dir", dir, repair);
+        return Files.writeString(
+                temp.resolve("approval"),
+                run(Stream.concat(command, Stream.of(options)).toArray()));
     }
 
     private Repair prepared() throws IOException {
@@ -538,13 +541,23 @@ class RepairCommandTest {
         Path backup = temp.resolve("pending.backup");
         String advice = "--replay-until " + (at - 1);
 
-        run("backup", "--dir", dir, "--id", id, backup);
-        assertThat(failure("restore", "--strict", "--dir", temp.resolve("new"), "--replay-until", 0, backup))
+        run("backup", "--dir", dir, "--id", id, "--accept-risks", backup);
+        assertThat(failure("restore", "--dir", temp.resolve("new"), "--replay-until", 0, backup))
                 .contains("reports a pending repair");
 
         assertThat(failure("restore", "--dir", temp.resolve("new"), "--replay-service", jars, backup))
                 .contains("halts a replica", advice);
-        assertThat(run("export", "--dir", dir, "--backup", backup, "--replay-service", jars, "--replay-until", at - 1))
+        assertThat(run(
+                        "export",
+                        "--dir",
+                        dir,
+                        "--backup",
+                        backup,
+                        "--accept-risks",
+                        "--replay-service",
+                        jars,
+                        "--replay-until",
+                        at - 1))
                 .contains("acknowledged");
     }
 

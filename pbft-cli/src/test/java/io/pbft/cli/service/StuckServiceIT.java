@@ -70,7 +70,7 @@ class StuckServiceIT {
         }
         PbftProcess first = startProcess();
         first.awaitErr(line -> line.contains("serves on"));
-        ClusterFixture.run("service", "activate", "--dir", dir, jar);
+        ClusterFixture.run("service", "activate", "--accept-risks", "--dir", dir, jar);
         ClusterFixture.run("put", "--dir", dir, "acknowledged", "kept");
         Eventually.holds(
                 "all replicas are healthy",

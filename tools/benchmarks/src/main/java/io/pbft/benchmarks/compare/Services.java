@@ -12,7 +12,6 @@ public final class Services {
     public static void initCluster(Path directory, int replicas, int clients, String... options) {
         Stream<String> arguments = Stream.of(
                 "init",
-                "--accept-risks",
                 "--dir",
                 directory.toString(),
                 "--replicas",

@@ -53,7 +53,7 @@ record RegistryCluster(Path launcher, Path directory, int gatewayPort) {
         }
         String pinned = activation.isEmpty() ? " --service " + jar : "";
         save("genesis", "genesis build --threshold 3 --parameter ledger=1" + pinned + files(".org"));
-        String genesis = approve("genesis", "genesis");
+        String genesis = approve("genesis", "genesis", "");
         for (String org : FOUNDERS) {
             run("genesis install --dir @" + org + genesis);
             int id = FOUNDERS.indexOf(org);
@@ -61,8 +61,8 @@ record RegistryCluster(Path launcher, Path directory, int gatewayPort) {
             serve(id % 2 == 0 ? launcher : oddLauncher, org, replica, " serves");
         }
         if (!activation.isEmpty()) {
-            run("service activate --dir @acme " + jar + " --propose @activate " + activation);
-            run("proposal submit --dir @acme" + approve("proposal", "activate"));
+            run("service activate --accept-risks --dir @acme " + jar + " --propose @activate " + activation);
+            run("proposal submit --accept-risks --dir @acme" + approve("proposal", "activate", " --accept-risks"));
         }
     }
 
@@ -71,14 +71,14 @@ record RegistryCluster(Path launcher, Path directory, int gatewayPort) {
         save("key", "key generate --dir @" + client);
         run("client add --dir @acme --public-key @key --prefix " + prefix + " --prefix _ --quota 1GiB --propose @add-"
                 + client);
-        run("proposal submit --dir @acme" + approve("proposal", "add-" + client));
+        run("proposal submit --dir @acme" + approve("proposal", "add-" + client, ""));
         run("key install --dir @" + client + " " + client);
     }
 
     /** Returns the arguments that name the file and its approvals. */
-    private String approve(String kind, String file) throws IOException {
+    private String approve(String kind, String file, String options) throws IOException {
         for (String org : FOUNDERS) {
-            save(org + "." + file, kind + " approve --dir @" + org + " @" + file);
+            save(org + "." + file, kind + " approve --dir @" + org + " @" + file + options);
         }
         return " @" + file + files("." + file);
     }

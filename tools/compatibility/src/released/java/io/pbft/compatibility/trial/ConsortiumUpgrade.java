@@ -127,6 +127,9 @@ final class ConsortiumUpgrade {
     /** Proposes and approves a change, and returns the files to submit. */
     private String propose(String version, String name, String change) throws Exception {
         pbft(version, change + " --dir @acme --propose @" + name);
+        for (String org : FOUNDERS.subList(0, 3)) {
+            pbft(version, "config --dir @" + org);
+        }
         return "@" + name + approve(version, "proposal", name, FOUNDERS.subList(0, 3));
     }
 

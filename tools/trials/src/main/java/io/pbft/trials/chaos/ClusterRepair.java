@@ -176,7 +176,7 @@ final class ClusterRepair {
             throws IOException, InterruptedException {
         List<String> approvals = new ArrayList<>();
         for (Machine approver : Operators.approvers(present)) {
-            approvals.add(run(approver, "proposal approve", repair));
+            approvals.add(run(approver, "proposal approve --accept-risks", repair));
         }
         Path all = cluster.operators.mail(String.join("\n", approvals));
         for (Machine member : cluster.members) {

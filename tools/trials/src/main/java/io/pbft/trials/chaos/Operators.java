@@ -105,15 +105,15 @@ final class Operators {
         }
         int interval = settings.schedule().checkpointInterval;
         // A small event log reaches its limit before the growth check starts.
-        String build =
-                "genesis build --threshold " + THRESHOLD + " --parameter ledger=1 --parameter eventBytesMax=1048576"
-                        + " --parameter checkpointInterval=" + interval + " --parameter window=" + 4 * interval;
+        String build = "genesis build --accept-risks --threshold " + THRESHOLD
+                + " --parameter ledger=1 --parameter eventBytesMax=1048576" + " --parameter checkpointInterval="
+                + interval + " --parameter window=" + 4 * interval;
         List<?> jars =
                 settings.genesisJars().stream().map(settings::serviceOption).toList();
         String block = require(build, attempt(build, descriptors, jars));
         Files.writeString(genesis(), settings.raiseLevel() ? atPreviousLevel(block) : block);
         for (Machine founder : members) {
-            genesisApprovals.add(mail(run(founder.directory, "genesis approve", genesis())));
+            genesisApprovals.add(mail(run(founder.directory, "genesis approve --accept-risks", genesis())));
         }
         members.forEach(founder -> installGenesis(founder.directory));
     }
@@ -254,17 +254,20 @@ final class Operators {
         run(directory, "genesis install", genesis(), genesisApprovals);
     }
 
-    /** Proposes a change, collects the approvals of the newest organizations, and submits it. */
+    /**
+     * Proposes a change, collects the approvals of the newest organizations, and submits it. The trial accepts the risks,
+     * because it activates faulty jars and removes members during faults on purpose.
+     */
     private Path pass(List<Machine> organizations, String command, Object... arguments) throws IOException {
         List<Machine> approvers = approvers(organizations);
         approvers.forEach(this::update);
         Path proposal = newMail();
-        run(approvers.get(0).directory, command, List.of(arguments), "--propose", proposal);
+        run(approvers.get(0).directory, command, List.of(arguments), "--accept-risks", "--propose", proposal);
         List<Path> approvals = new ArrayList<>();
         for (Machine approver : approvers) {
-            approvals.add(mail(run(approver.directory, "proposal approve", proposal)));
+            approvals.add(mail(run(approver.directory, "proposal approve --accept-risks", proposal)));
         }
-        run(approvers.get(0).directory, "proposal submit", proposal, approvals);
+        run(approvers.get(0).directory, "proposal submit --accept-risks", proposal, approvals);
         return proposal;
     }
 

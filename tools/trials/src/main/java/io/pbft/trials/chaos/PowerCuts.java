@@ -239,7 +239,7 @@ final class PowerCuts {
     /** Cuts in the middle of one backup, and right after the next one. Only a complete backup may have its final name. */
     private boolean cutBackup(Machine machine) throws IOException, InterruptedException {
         Path first = machine.directory.resolve("backup-" + backups++);
-        boolean hit = cutDuring(machine, machine.run("backup", first), () -> {
+        boolean hit = cutDuring(machine, machine.run("backup", "--accept-risks", first), () -> {
             try (Stream<Path> files = Files.list(machine.directory)) {
                 return files.anyMatch(file -> file.toString().startsWith(first + ".")) && !Files.exists(first);
             }
@@ -248,7 +248,7 @@ final class PowerCuts {
         machine.start();
         cluster.awaitHealthy();
         Path second = machine.directory.resolve("backup-" + backups++);
-        cutAfter(machine, machine.run("backup", second));
+        cutAfter(machine, machine.run("backup", "--accept-risks", second));
         require(isValidBackup(second), machine.name + " lost a backup that had succeeded");
         machine.start();
         return hit;

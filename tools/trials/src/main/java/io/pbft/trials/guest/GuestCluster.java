@@ -48,7 +48,7 @@ final class GuestCluster implements AutoCloseable {
 
     /** Starts the replicas. The last one is a {@link BitFlipReplicaCommand}. */
     void start() throws IOException, InterruptedException {
-        Services.initCluster(directory, REPLICAS, CLIENTS);
+        Services.initCluster(directory, REPLICAS, CLIENTS, "--services=guest");
         for (int id = 0; id < REPLICAS; id++) {
             if (id == REPLICAS - 1) {
                 launch(id, BitFlipReplicaCommand.class, List.of());

@@ -66,7 +66,13 @@ public final class ProactiveRecoveryCommand implements Callable<Integer> {
         Optional<String> problem;
         try {
             List<String> enable = new ArrayList<>(List.of(
-                    "recover", "enable", "--dir", operator.toString(), "--period", replicas * slotSeconds + "s"));
+                    "recover",
+                    "enable",
+                    "--accept-risks",
+                    "--dir",
+                    operator.toString(),
+                    "--period",
+                    replicas * slotSeconds + "s"));
             for (int id = 0; id < replicas; id++) {
                 hosts.add(new RecoveringHost(directory.resolve("host-" + id), operator, id));
             }
