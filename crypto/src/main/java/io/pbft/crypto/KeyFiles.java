@@ -1,6 +1,7 @@
 package io.pbft.crypto;
 
 import io.pbft.crypto.io.DurableFiles;
+import io.pbft.crypto.io.Secrets;
 import io.pbft.crypto.io.TextFiles;
 import java.io.IOException;
 import java.io.InputStream;
@@ -95,8 +96,12 @@ public final class KeyFiles {
      * @throws KeyFileException if the file is missing, is accessible to other users, or contains no Ed25519 private key
      */
     public static Bytes readPrivate(Path file) {
+        String name = file.toString();
+        if ((Secrets.looksLikeKey(name) || name.matches("\\p{XDigit}{64}|[A-Za-z0-9+/]{43}=")) && !Files.exists(file)) {
+            throw new KeyFileException("cannot read the private key file: " + Secrets.NOT_A_FILE_NAME);
+        }
         requireOwnerOnly(file);
-        return privateFromPem(readBounded(file, "private"), file.toString());
+        return privateFromPem(readBounded(file, "private"), name);
     }
 
     /**

@@ -7,6 +7,7 @@ import io.pbft.cli.support.StackTraces;
 import io.pbft.cli.support.StandardOutput;
 import io.pbft.cli.text.ArgumentBytesWriter;
 import io.pbft.cli.text.Arguments;
+import io.pbft.crypto.io.Secrets;
 import io.pbft.support.Exit;
 import io.pbft.support.text.ArgumentBytes;
 import io.pbft.support.text.TerminalText;
@@ -101,6 +102,14 @@ public final class Main {
         }
     }
 
+    /** Refuses a key, because errors repeat the name of a file. */
+    private static Path toPath(String word) {
+        if (Secrets.looksLikeKey(word)) {
+            throw new CommandLine.TypeConversionException(Secrets.NOT_A_FILE_NAME);
+        }
+        return Path.of(word);
+    }
+
     /** Returns a parser for the given arguments. Without arguments, it has every command. */
     public static CommandLine commandLine(String... args) {
         PbftCommand root = new PbftCommand(Main::run);
@@ -110,7 +119,7 @@ public final class Main {
         HelpGroups.install(command);
         command.setDefaultValueProvider(new EnvironmentDefaults(System::getenv));
         return command.setCaseInsensitiveEnumValuesAllowed(true)
-                .registerConverter(Path.class, word -> Path.of(ArgumentBytes.unescapeDash(word)))
+                .registerConverter(Path.class, word -> toPath(ArgumentBytes.unescapeDash(word)))
                 // Keys and values may start with @, which picocli would otherwise treat as an argument file.
                 .setExpandAtFiles(false)
                 .setExecutionStrategy(parsed -> {

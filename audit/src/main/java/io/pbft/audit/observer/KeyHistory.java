@@ -76,7 +76,7 @@ public final class KeyHistory implements AutoCloseable {
     public KeyHistory(Path dir) {
         FailedWrites.discardInNewestFiles(Stream.of(dir.toFile()));
         this.dir = dir;
-        this.files = DiskLedgerFiles.unreadableForOthers(dir);
+        this.files = new DiskLedgerFiles(dir);
     }
 
     public void record(long entry, List<ExecutedOperation> operations) {

@@ -1,6 +1,7 @@
 package io.pbft.audit.observer;
 
 import io.pbft.audit.ledger.ReplayAudit;
+import io.pbft.checkpoint.io.Directories;
 import io.pbft.checkpoint.io.DirectoryLock;
 import io.pbft.crypto.Bytes;
 import io.pbft.crypto.Ed25519;
@@ -15,25 +16,17 @@ import io.pbft.replica.ledger.files.LedgerFiles;
 import io.pbft.replica.ledger.replay.LedgerReplay;
 import io.pbft.replica.server.disk.BackupFile;
 import io.pbft.support.CliException;
-import io.pbft.support.text.Phrases;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.nio.file.attribute.PosixFilePermission;
-import java.nio.file.attribute.PosixFilePermissions;
 import java.util.List;
 import java.util.Optional;
-import java.util.Set;
 import java.util.function.Consumer;
 import java.util.function.Supplier;
 import java.util.stream.Stream;
-import org.slf4j.Logger;
-import org.slf4j.LoggerFactory;
 
 /** Opens an observer on its data directory, which contains the ledger and the state of the replay. */
 public final class ObserverDirectory {
-    private static final Logger LOG = LoggerFactory.getLogger(ObserverDirectory.class);
-
     /** Opens a replay whose state is in {@code directory}. {@code checkBackup} verifies the header of its backup, if any. */
     public interface ReplayFactory {
         LedgerReplay open(
@@ -67,7 +60,8 @@ public final class ObserverDirectory {
             LedgerReplay replay = openReplay(directory);
             replay.waitForMissingJars();
             Optional<VoterSources> voters = connect.get();
-            Stream.of("ledger", "replay").map(data::resolve).forEach(ObserverDirectory::closeToOthers);
+            // The group keeps its access, so that a web server can publish the copy.
+            Stream.of("ledger", "replay").map(data::resolve).forEach(Directories::closeToOthers);
             return session.run(new Observer(genesis, data, directory, replay, otherCopies, voters), files);
         }
     }
@@ -103,19 +97,6 @@ public final class ObserverDirectory {
             throw CliException.usage("--data: cannot create " + data + ". Specify a writable directory", e);
         }
         return data;
-    }
-
-    /** Protects the files of release 0.4.0 too. The group keeps its access, so that a web server can publish the copy. */
-    private static void closeToOthers(Path path) {
-        try {
-            Set<PosixFilePermission> permissions = Files.getPosixFilePermissions(path);
-            if (permissions.removeAll(PosixFilePermissions.fromString("------rwx"))) {
-                Files.setPosixFilePermissions(path, permissions);
-            }
-        } catch (IOException e) {
-            // A mounted volume may belong to a different user.
-            LOG.warn("Cannot remove the permissions of other users from {}: {}", path, Phrases.describeFileError(e));
-        }
     }
 
     private void requireSameGenesis() {

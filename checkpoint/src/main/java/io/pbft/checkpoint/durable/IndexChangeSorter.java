@@ -4,6 +4,7 @@ import io.pbft.checkpoint.StorageFailure;
 import io.pbft.checkpoint.io.FullDiskDetector;
 import io.pbft.checkpoint.tree.StateTree;
 import io.pbft.crypto.Bytes;
+import io.pbft.crypto.io.DurableFiles;
 import java.io.BufferedOutputStream;
 import java.io.DataInputStream;
 import java.io.DataOutputStream;
@@ -88,7 +89,7 @@ final class IndexChangeSorter implements AutoCloseable {
         try {
             FileChannel out = channel;
             if (out == null) {
-                out = FileChannel.open(
+                out = DurableFiles.openPrivate(
                         spillFile,
                         StandardOpenOption.CREATE,
                         StandardOpenOption.TRUNCATE_EXISTING,

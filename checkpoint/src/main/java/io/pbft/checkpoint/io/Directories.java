@@ -10,13 +10,18 @@ import java.nio.file.Path;
 import java.nio.file.SimpleFileVisitor;
 import java.nio.file.StandardOpenOption;
 import java.nio.file.attribute.BasicFileAttributes;
+import java.nio.file.attribute.PosixFileAttributeView;
+import java.nio.file.attribute.PosixFilePermission;
+import java.nio.file.attribute.PosixFilePermissions;
 import java.util.List;
+import java.util.Set;
 import java.util.TreeMap;
 import java.util.function.Predicate;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
+import org.slf4j.LoggerFactory;
 
 /** Directory operations that the standard library lacks. */
 public final class Directories {
@@ -99,6 +104,23 @@ public final class Directories {
             }
         }
         return false;
+    }
+
+    /** Removes the access of other users, which an operator or an earlier release may have left open. */
+    public static void closeToOthers(Path path) {
+        try {
+            PosixFileAttributeView view = Files.getFileAttributeView(path, PosixFileAttributeView.class);
+            if (view != null) {
+                Set<PosixFilePermission> permissions = view.readAttributes().permissions();
+                if (permissions.removeAll(PosixFilePermissions.fromString("------rwx"))) {
+                    view.setPermissions(permissions);
+                }
+            }
+        } catch (IOException e) {
+            // A mounted volume may belong to a different user.
+            LoggerFactory.getLogger(Directories.class)
+                    .warn("Cannot remove the permissions of other users from {}: {}", path, IoErrors.reason(e));
+        }
     }
 
     /** Deletes a directory recursively if it exists. Does not follow symbolic links. */

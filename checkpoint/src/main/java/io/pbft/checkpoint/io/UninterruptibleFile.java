@@ -1,5 +1,6 @@
 package io.pbft.checkpoint.io;
 
+import io.pbft.crypto.io.DurableFiles;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.channels.ClosedByInterruptException;
@@ -32,11 +33,12 @@ public final class UninterruptibleFile implements AutoCloseable {
         this.reopenOptions = reopenOptions;
     }
 
+    /** Opens a file. A new file is accessible only to its owner. */
     public static UninterruptibleFile open(Path path, OpenOption... options) throws IOException {
         OpenOption[] reopenOptions = Arrays.stream(options)
                 .filter(option -> option != StandardOpenOption.CREATE)
                 .toArray(OpenOption[]::new);
-        return new UninterruptibleFile(path, FileChannel.open(path, options), reopenOptions);
+        return new UninterruptibleFile(path, DurableFiles.openPrivate(path, options), reopenOptions);
     }
 
     /** Performs one read, which may not fill {@code to}. Returns -1 at the end of the file. */

@@ -47,8 +47,8 @@ public final class LmdbEnvironment implements AutoCloseable {
     /** LMDB locks the byte of its lock file whose offset is the reader's process ID, and fails with this code if it is taken. */
     private static final int EAGAIN = 11;
 
-    /** The mode rw-rw---- for new files. By default, every user could read the state. */
-    private static final int OWNER_AND_GROUP = 0b110_110_000;
+    /** The mode rw------- for new files. By default, every user could read the state. */
+    private static final int OWNER_ONLY = 0b110_000_000;
 
     /** The size of the lock file for LMDB's default number of readers. */
     private static final int LOCK_FILE_BYTES = 8192;
@@ -113,7 +113,7 @@ public final class LmdbEnvironment implements AutoCloseable {
         Env<ByteBuffer> env = Env.create(new LmdbBufferProxy())
                 .setMapSize(mapBytes)
                 .setMaxDbs(databases)
-                .open(dir.toFile(), OWNER_AND_GROUP, EnvFlags.MDB_NOTLS);
+                .open(dir.toFile(), OWNER_ONLY, EnvFlags.MDB_NOTLS);
         return new LmdbEnvironment(dir, label, lock, env);
     }
 

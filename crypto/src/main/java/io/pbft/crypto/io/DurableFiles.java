@@ -14,6 +14,7 @@ import java.nio.file.FileSystemException;
 import java.nio.file.FileSystems;
 import java.nio.file.Files;
 import java.nio.file.LinkOption;
+import java.nio.file.OpenOption;
 import java.nio.file.Path;
 import java.nio.file.StandardCopyOption;
 import java.nio.file.StandardOpenOption;
@@ -21,6 +22,7 @@ import java.nio.file.attribute.FileAttribute;
 import java.nio.file.attribute.PosixFilePermissions;
 import java.time.Duration;
 import java.time.Instant;
+import java.util.Arrays;
 import java.util.Set;
 import java.util.UUID;
 import java.util.regex.Pattern;
@@ -36,7 +38,7 @@ import java.util.regex.Pattern;
  * <p>An interrupt fails only the streaming of a {@link Content}. All other methods complete and leave the flag set.
  */
 public final class DurableFiles {
-    /** The permissions of a secret. */
+    /** The permissions of a secret or a stored value. */
     public static final FileAttribute<?> OWNER_ONLY =
             PosixFilePermissions.asFileAttribute(PosixFilePermissions.fromString("rw-------"));
 
@@ -56,6 +58,18 @@ public final class DurableFiles {
     public interface Content {
         /** Writes to a buffered stream, which must stay open. */
         void writeTo(OutputStream out) throws IOException;
+    }
+
+    /** Returns {@link #OWNER_ONLY}, or nothing if the file system has no modes, as on Windows. */
+    public static FileAttribute<?>[] ownerOnly(Path file) {
+        return file.getFileSystem().supportedFileAttributeViews().contains("posix")
+                ? new FileAttribute<?>[] {OWNER_ONLY}
+                : new FileAttribute<?>[0];
+    }
+
+    /** Opens a file that can hold stored values. If the options create it, only its owner has access. */
+    public static FileChannel openPrivate(Path file, OpenOption... options) throws IOException {
+        return FileChannel.open(file, Set.copyOf(Arrays.asList(options)), ownerOnly(file));
     }
 
     /** Creates or replaces {@code file} atomically. A symbolic link is replaced, not followed. */
@@ -82,7 +96,11 @@ public final class DurableFiles {
      * Writes durably but not atomically. This suits an output path that a user chose, because it may be a link, a
      * pipe or an entry of a ZIP file, and an existing file keeps its owner and permissions.
      */
-    public static void overwrite(Path file, byte[] content) throws IOException {
+    public static void overwrite(Path file, byte[] content, FileAttribute<?>... attributes) throws IOException {
+        if (attributes.length > 0 && !Files.exists(file)) {
+            Files.newByteChannel(file, Set.of(StandardOpenOption.CREATE, StandardOpenOption.WRITE), attributes)
+                    .close();
+        }
         Files.write(file, content);
         if (file.getFileSystem().equals(FileSystems.getDefault()) && Files.isRegularFile(file)) {
             force(file, StandardOpenOption.WRITE);

@@ -153,7 +153,8 @@ public final class ClusterRestorer implements AutoCloseable {
         CopyOnWrite.disable(DurableFiles.createDirectories(folder));
         Path copy = folder.resolve(file.getFileName());
         try (FileChannel from = FileChannel.open(file);
-                FileChannel to = FileChannel.open(copy, StandardOpenOption.CREATE_NEW, StandardOpenOption.WRITE)) {
+                FileChannel to =
+                        DurableFiles.openPrivate(copy, StandardOpenOption.CREATE_NEW, StandardOpenOption.WRITE)) {
             ByteBuffer chunk = ByteBuffer.allocateDirect(COPY_CHUNK_BYTES);
             while (from.read(chunk) >= 0 || chunk.position() > 0) {
                 to.write(chunk.flip());

@@ -1,5 +1,6 @@
 package io.pbft.cli.backup;
 
+import io.pbft.crypto.io.DurableFiles;
 import io.pbft.support.CliException;
 import io.pbft.support.text.Phrases;
 import io.pbft.transport.DaemonThreads;
@@ -93,7 +94,7 @@ final class SpoolingOutput extends OutputStream {
     /** The file is unlinked as soon as it is open, so it disappears even if the process is killed. */
     private FileChannel openSpool() {
         try {
-            return FileChannel.open(
+            return DurableFiles.openPrivate(
                     stateFile
                             .toPath()
                             .resolveSibling("backup-" + ProcessHandle.current().pid()),

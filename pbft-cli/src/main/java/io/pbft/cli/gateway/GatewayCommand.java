@@ -242,6 +242,9 @@ public final class GatewayCommand implements Callable<Integer> {
     }
 
     private static String readToken(InputFile file) {
+        if (!file.path().toString().equals("-") && !Files.exists(file.path())) {
+            throw CliException.usage("--token-file: there is no such file. Pass the name of a file, not the token");
+        }
         try (InputStream in = file.open()) {
             return TextFiles.decode(in.readNBytes(TOKEN_FILE_BYTES_MAX));
         } catch (IOException e) {

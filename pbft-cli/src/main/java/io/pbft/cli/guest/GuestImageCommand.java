@@ -1,5 +1,6 @@
 package io.pbft.cli.guest;
 
+import io.pbft.cli.support.OutputFile;
 import io.pbft.support.CliException;
 import io.pbft.support.Exit;
 import io.pbft.support.text.Phrases;
@@ -85,6 +86,7 @@ final class GuestImageCommand implements Callable<Integer> {
         require(
                 !Files.isDirectory(file) && parent != null && Files.isWritable(parent),
                 "Cannot write " + file + ". Choose a file in a writable directory with --output");
+        OutputFile.requireReplaceable("--output", file);
         try (DebianImageBuilder image = new DebianImageBuilder()) {
             int count = image.download(mirror, suite, keyring, packages);
             image.write(additions, file);

@@ -2,6 +2,7 @@ package io.pbft.cli.kv;
 
 import io.pbft.cli.cluster.ClientIdentityOptions;
 import io.pbft.cli.cluster.ReceiptProofFile;
+import io.pbft.cli.support.OutputFile;
 import io.pbft.client.ClientConfig;
 import io.pbft.client.PbftException;
 import io.pbft.client.Receipt;
@@ -88,7 +89,10 @@ public final class ClientOptions {
 
     /** Returns the configuration for a single call, after checking that the call's receipt could be saved. */
     public ClientConfig configForOneCall() {
-        receiptFile().ifPresent(file -> requireWritable("--receipt", file));
+        receiptFile().ifPresent(file -> {
+            OutputFile.requireReceiptOrEmpty("--receipt", file);
+            requireWritable("--receipt", file);
+        });
         if (receiptFromEra.isPresent() && (receiptFile == null || receiptFromEra.get() < 0)) {
             throw CliException.usage("--receipt-from-era requires --receipt and an era of 0 or more");
         }
@@ -134,7 +138,8 @@ public final class ClientOptions {
             throw CliException.unreachable("the operation completed, but the reply has no receipt");
         }
         try {
-            DurableFiles.overwrite(file.get(), receipt.get().encode().toByteArray());
+            DurableFiles.overwrite(
+                    file.get(), receipt.get().encode().toByteArray(), DurableFiles.ownerOnly(file.get()));
         } catch (IOException e) {
             throw CliException.usage("the operation was executed, but its receipt cannot be written to " + file.get()
                     + ": " + e + ". The receipt, in hexadecimal: "

@@ -1,9 +1,11 @@
 package io.pbft.cli.kv;
 
 import com.fasterxml.jackson.databind.node.ObjectNode;
+import io.pbft.cli.support.OutputFile;
 import io.pbft.cli.support.ReadModeOption;
 import io.pbft.client.ReadMode;
 import io.pbft.crypto.Bytes;
+import io.pbft.crypto.io.DurableFiles;
 import io.pbft.protocol.kv.KvOperation;
 import io.pbft.protocol.kv.KvResult;
 import io.pbft.support.CliException;
@@ -11,7 +13,6 @@ import io.pbft.support.Exit;
 import io.pbft.support.text.TerminalText;
 import java.io.IOException;
 import java.io.PrintWriter;
-import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.Optional;
 import picocli.CommandLine.Command;
@@ -46,7 +47,10 @@ public final class GetCommand extends KvCommand {
 
     @Override
     KvOperation operation() {
-        file.ifPresent(path -> ClientOptions.requireWritable("--file", path));
+        file.ifPresent(path -> {
+            ClientOptions.requireWritable("--file", path);
+            OutputFile.requireReplaceable("--file", path);
+        });
         return new KvOperation.Get(encodingOptions().decodeArgument("KEY", key));
     }
 
@@ -84,7 +88,7 @@ public final class GetCommand extends KvCommand {
 
     private static void write(Path file, Bytes value) {
         try {
-            Files.write(file, value.toByteArray());
+            DurableFiles.overwrite(file, value.toByteArray(), DurableFiles.ownerOnly(file));
         } catch (IOException e) {
             throw CliException.usage(
                     "--file: the value cannot be written to " + file + ": " + e

@@ -1,6 +1,7 @@
 package io.pbft.cli.sim;
 
 import com.fasterxml.jackson.databind.node.ObjectNode;
+import io.pbft.cli.support.OutputFile;
 import io.pbft.simulator.OptionWarnings;
 import io.pbft.simulator.Runner;
 import io.pbft.simulator.SimOptions;
@@ -234,6 +235,7 @@ public final class SimCommand implements Callable<Integer> {
 
     private static void write(String option, String file, String content) {
         try {
+            OutputFile.requireReplaceable(option, Path.of(file));
             Files.writeString(Path.of(file), content);
         } catch (IOException | InvalidPathException e) {
             throw CliException.usage(option + ": cannot write " + file + ": " + e, e);

@@ -9,6 +9,7 @@ import io.pbft.client.RejectedException;
 import io.pbft.client.admin.AdminException;
 import io.pbft.client.admin.internal.AdminConnection;
 import io.pbft.crypto.KeyFiles.KeyFileException;
+import io.pbft.crypto.io.Secrets;
 import io.pbft.protocol.ProtocolParameters;
 import io.pbft.simulator.byzantine.AttackException;
 import io.pbft.support.CliException;
@@ -39,11 +40,16 @@ public final class Failures implements IExecutionExceptionHandler, IParameterExc
     public int handleParseException(ParameterException error, String[] args) {
         CommandLine command = error.getCommandLine();
         PrintWriter err = command.getErr();
-        err.println("pbft: " + withoutQueries("" + error.getMessage()));
-        UnmatchedArgumentException.printSuggestions(error, err);
-        if (error instanceof UnmatchedArgumentException unmatched && unmatched.isUnknownOption()) {
-            err.println("If " + withoutQueries(unmatched.getUnmatched().get(0))
-                    + " is data and not an option, write -- before it.");
+        if (Secrets.looksLikeKey("" + error.getMessage())) {
+            err.println("pbft: an argument is not valid, and is not repeated here because it looks like a key. An"
+                    + " option takes the name of a key's file. If the key is data, quote it and write -- before it.");
+        } else {
+            err.println("pbft: " + withoutQueries("" + error.getMessage()));
+            UnmatchedArgumentException.printSuggestions(error, err);
+            if (error instanceof UnmatchedArgumentException unmatched && unmatched.isUnknownOption()) {
+                err.println("If " + withoutQueries(unmatched.getUnmatched().get(0))
+                        + " is data and not an option, write -- before it.");
+            }
         }
         err.println("Try '" + command.getCommandSpec().qualifiedName() + " --help'.");
         err.flush();

@@ -17,11 +17,7 @@ public final class NewFile {
         }
         try {
             DurableFiles.createDirectories(file.toAbsolutePath().resolveSibling(""));
-            if (file.getFileSystem().supportedFileAttributeViews().contains("posix")) {
-                DurableFiles.create(file, content, DurableFiles.OWNER_ONLY);
-            } else {
-                DurableFiles.create(file, content);
-            }
+            DurableFiles.create(file, content, DurableFiles.ownerOnly(file));
         } catch (IOException e) {
             throw CliException.usage("cannot write " + file + ": " + Phrases.describeFileError(e), e);
         }

@@ -12,6 +12,7 @@ import io.pbft.replica.testing.FailingDisk;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.nio.file.attribute.PosixFilePermissions;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Arrays;
@@ -41,6 +42,16 @@ class SegmentLogTest {
         try (Stream<Path> files = Files.list(dir)) {
             return files.sorted().toList();
         }
+    }
+
+    @Test
+    void segmentsAreClosedToOtherUsers() throws IOException {
+        open().close();
+        Path segment = files().get(0);
+        assertThat(Files.getPosixFilePermissions(segment)).isEqualTo(PosixFilePermissions.fromString("rw-------"));
+        Files.setPosixFilePermissions(segment, PosixFilePermissions.fromString("rw-r--r--"));
+        open().close();
+        assertThat(Files.getPosixFilePermissions(segment)).isEqualTo(PosixFilePermissions.fromString("rw-r-----"));
     }
 
     @Test

@@ -1,6 +1,7 @@
 package io.pbft.gateway;
 
 import io.pbft.checkpoint.StorageFailure;
+import io.pbft.checkpoint.io.Directories;
 import io.pbft.checkpoint.io.FailedWrites;
 import io.pbft.crypto.Bytes;
 import io.pbft.crypto.Digest;
@@ -98,6 +99,7 @@ public final class SegmentLog implements AutoCloseable {
             FailedWrites.discard(file(segments.lastKey()));
             end = segments.firstKey();
             for (long base : segments.keySet()) {
+                Directories.closeToOthers(file(base));
                 scan(base, reader);
             }
             active = new RandomAccessFile(file(segments.lastKey()).toFile(), "rw");
@@ -169,7 +171,7 @@ public final class SegmentLog implements AutoCloseable {
 
     private void createSegment(long base) throws IOException {
         Bytes header = MAGIC.concat(owner.toBytes()).concat(Bytes.wrap(lengthField(HEADER_BYTES)));
-        DurableFiles.replace(file(base), header.toByteArray());
+        DurableFiles.replace(file(base), header.toByteArray(), DurableFiles.ownerOnly(directory));
         segments.put(base, 0L);
     }
 

@@ -32,21 +32,21 @@ public final class DiskLedgerFiles implements LedgerFiles {
     /** The directory entries that are known to be durable, for the most recently synced files. */
     private final Set<Path> durableNames = ConcurrentHashMap.newKeySet();
 
-    private final boolean forOthers;
+    private final boolean forGroup;
 
-    /** Uses {@code root}, which is created with the first write. */
+    /** Uses {@code root}, which is created with the first write. Only the owner can read the files of {@link #write}. */
     public DiskLedgerFiles(Path root) {
-        this(root, true);
+        this(root, false);
     }
 
-    private DiskLedgerFiles(Path root, boolean forOthers) {
+    private DiskLedgerFiles(Path root, boolean forGroup) {
         this.root = root.toAbsolutePath();
-        this.forOthers = forOthers;
+        this.forGroup = forGroup;
     }
 
     /** Returns a directory whose new files only their owner and group can read, whatever the umask is. */
     public static DiskLedgerFiles unreadableForOthers(Path root) {
-        return new DiskLedgerFiles(root, false);
+        return new DiskLedgerFiles(root, true);
     }
 
     /** Discards failed writes to the newest files. The caller must exclude other writers. */
@@ -135,14 +135,14 @@ public final class DiskLedgerFiles implements LedgerFiles {
 
     private UninterruptibleFile openForWriting(Path path) throws IOException {
         createParent(path);
-        if (!forOthers && Files.notExists(path)) {
+        if (forGroup && Files.notExists(path)) {
             Files.createFile(path, permissions("rw-r-----"));
         }
         return UninterruptibleFile.open(path, StandardOpenOption.CREATE, StandardOpenOption.WRITE);
     }
 
     private FileAttribute<?>[] permissions(String mode) {
-        return forOthers
+        return !forGroup
                 ? new FileAttribute<?>[0]
                 : new FileAttribute<?>[] {PosixFilePermissions.asFileAttribute(PosixFilePermissions.fromString(mode))};
     }

@@ -66,7 +66,7 @@ public final class EvidenceStore {
             if (Files.exists(file) || proofCount(accused) >= FILES_PER_REPLICA_MAX) {
                 return;
             }
-            DurableFiles.replace(file, content.toByteArray());
+            DurableFiles.replace(file, content.toByteArray(), DurableFiles.OWNER_ONLY);
             proofCounts.merge(accused, 1, Integer::sum);
             LOG.warn(
                     "{} signed two conflicting {} messages; the proof is kept: pbft verify checks {}",

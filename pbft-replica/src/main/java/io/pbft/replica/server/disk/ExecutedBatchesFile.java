@@ -35,7 +35,7 @@ public final class ExecutedBatchesFile {
         try {
             // A write to a hole in a mapped file could fail at any time, so all blocks are allocated now.
             if (!Files.exists(file) || Files.size(file) != ExecutedBatches.BYTES) {
-                DurableFile.write(file, new byte[ExecutedBatches.BYTES]);
+                DurableFile.writePrivate(file, new byte[ExecutedBatches.BYTES]);
             }
             try (FileChannel channel = FileChannel.open(file, StandardOpenOption.READ, StandardOpenOption.WRITE)) {
                 return new ExecutedBatches(

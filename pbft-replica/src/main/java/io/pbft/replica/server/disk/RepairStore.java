@@ -43,7 +43,8 @@ public record RepairStore(ReplicaFolder folder) {
     }
 
     public void offer(RepairFile file) {
-        DurableFile.write(offered(), file.encode().toByteArray());
+        DurableFile.writePrivate(offered(), file.encode().toByteArray());
+        DurableFile.copyOwner(folder.key(), offered());
     }
 
     /** Returns whether the replica has accepted exactly this repair with these approvals, and not yet archived it. */

@@ -3,6 +3,7 @@ package io.pbft.replica.server.disk;
 import io.pbft.checkpoint.StorageFailure;
 import io.pbft.checkpoint.durable.LmdbStateStore;
 import io.pbft.checkpoint.io.CopyOnWrite;
+import io.pbft.checkpoint.io.Directories;
 import io.pbft.checkpoint.journal.Journal;
 import io.pbft.checkpoint.journal.SegmentJournal;
 import io.pbft.checkpoint.store.StateStore;
@@ -44,6 +45,7 @@ public interface Storage {
 
         @Override
         public OpenStores open(ReplicaFolder folder, Executor core, Consumer<Throwable> failed) {
+            Directories.closeToOthers(folder.path());
             Journal journal = opener.open(folder.path(), core, failed::accept);
             try {
                 LmdbStateStore store = LmdbStateStore.open(folder.path(), core, failed::accept);

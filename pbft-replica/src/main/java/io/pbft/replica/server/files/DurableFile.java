@@ -4,6 +4,7 @@ import io.pbft.checkpoint.StorageFailure;
 import io.pbft.crypto.io.DurableFiles;
 import java.io.IOException;
 import java.nio.file.Files;
+import java.nio.file.LinkOption;
 import java.nio.file.Path;
 
 /** Applies {@link DurableFiles} to small metadata and marker files, and reports errors as {@link StorageFailure}. */
@@ -44,6 +45,23 @@ public final class DurableFile {
      */
     public static void write(Path file, byte[] content) {
         run(file, "written", () -> DurableFiles.replace(file, content));
+    }
+
+    /** Like {@link #write}, for content that includes operations or values. Only the file's owner has access. */
+    public static void writePrivate(Path file, byte[] content) {
+        run(file, "written", () -> DurableFiles.replace(file, content, DurableFiles.OWNER_ONLY));
+    }
+
+    /**
+     * Gives {@code file} the owner of {@code model}, so that a replica can read a private file that root has written.
+     *
+     * @throws StorageFailure if the owner cannot be changed
+     */
+    public static void copyOwner(Path model, Path file) {
+        run(
+                file,
+                "given to the owner of " + model,
+                () -> Files.setAttribute(file, "owner:owner", Files.getOwner(model), LinkOption.NOFOLLOW_LINKS));
     }
 
     /**

@@ -15,6 +15,8 @@ import org.slf4j.event.Level;
 /**
  * Logs exceptions of the state machine with their stack traces.
  *
+ * <p>The message of an exception can quote stored values, so it appears only if the debug level is enabled.
+ *
  * <p>Clients can provoke exceptions at will, so each origin (exception class and stack trace) is logged once per
  * {@link #REPEAT_INTERVAL} and repetitions go to the debug level. Failed activations are always logged. Not thread-safe.
  */
@@ -104,7 +106,9 @@ final class FailureLog {
 
         SanitizedException(Throwable original, int causes) {
             super(
-                    sanitize(original.toString()),
+                    LOG.isDebugEnabled()
+                            ? sanitize(original.toString())
+                            : original.getClass().getName(),
                     causes > 0 && original.getCause() != null
                             ? new SanitizedException(original.getCause(), causes - 1)
                             : null);

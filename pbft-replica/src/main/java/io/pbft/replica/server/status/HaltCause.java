@@ -20,7 +20,17 @@ public final class HaltCause {
     static String text(Throwable cause) {
         return cause instanceof StorageFailure || cause instanceof ConfigException || cause instanceof MissingJarError
                 ? String.valueOf(cause.getMessage())
-                : cause.toString();
+                : withoutValues(cause).toString();
+    }
+
+    /** A service halts its replica if it throws an {@link AssertionError}, whose message can quote stored values. */
+    private static Throwable withoutValues(Throwable cause) {
+        if (!(cause instanceof AssertionError)) {
+            return cause;
+        }
+        Throwable copy = new AssertionError();
+        copy.setStackTrace(cause.getStackTrace());
+        return copy;
     }
 
     /** Logs the cause and the remedy. Must run on the driver's thread. */
@@ -58,7 +68,7 @@ public final class HaltCause {
                             + " keep its data directory and log for a bug report, then restart it",
                     replica,
                     text(cause),
-                    cause);
+                    LOG.isDebugEnabled() ? cause : withoutValues(cause));
         }
     }
 

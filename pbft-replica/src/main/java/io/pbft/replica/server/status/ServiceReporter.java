@@ -157,8 +157,9 @@ public final class ServiceReporter {
                     table.service(), ServiceCondition.FAILED_ROWS, table.table(), table.failedRows());
             found.add(failed);
             if (!conditions.contains(failed)) {
-                String first = table.firstFailure().replaceAll("\\p{C}", "?");
-                LOG.warn("The service {} {}. The first is {}", table.service(), failed.describe(), first);
+                LOG.warn("The service {} {}. The debug level logs the first one", table.service(), failed.describe());
+                // The key and the reason can quote stored values.
+                LOG.debug("The first failed row is {}", table.firstFailure().replaceAll("\\p{C}", "?"));
             }
         }
     }

@@ -42,6 +42,7 @@ class FailureLogTest {
 
     @Test
     void logsStackTraceAndCausesWithoutControlCharacters() {
+        logger.setLevel(Level.DEBUG);
         fail(Kind.OPERATION, new IllegalStateException("bad\ninput", new ArithmeticException("\u001b[2J")));
         assertThat(lines.list).singleElement().satisfies(line -> {
             assertThat(line.getLevel()).isEqualTo(Level.WARN);
@@ -49,6 +50,19 @@ class FailureLogTest {
             assertThat(ThrowableProxyUtil.asString(line.getThrowableProxy()))
                     .contains("IllegalStateException: bad?input", "ArithmeticException: ?[2J", "at io.pbft");
         });
+    }
+
+    @Test
+    void omitsMessagesUnlessDebugIsEnabled() {
+        for (Kind kind : Kind.values()) {
+            fail(kind, new IllegalStateException("card 4111", new NumberFormatException("card 4111")));
+        }
+        assertThat(lines.list)
+                .isNotEmpty()
+                .allSatisfy(line -> assertThat(
+                                line.getFormattedMessage() + ThrowableProxyUtil.asString(line.getThrowableProxy()))
+                        .contains("IllegalStateException", "NumberFormatException", "at io.pbft")
+                        .doesNotContain("card"));
     }
 
     @Test

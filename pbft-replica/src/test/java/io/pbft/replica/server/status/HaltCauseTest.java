@@ -66,6 +66,13 @@ class HaltCauseTest {
     }
 
     @Test
+    void assertionOfAServiceIsReportedWithoutItsMessage() {
+        AssertionError error = new AssertionError("card 4111");
+        assertThat(logged(error)).contains("AssertionError").doesNotContain("card");
+        assertThat(HaltCause.text(error)).isEqualTo("java.lang.AssertionError");
+    }
+
+    @Test
     void missingVotesDoNotBlameTheDisk() {
         assertThat(logged(StorageFailure.damaged(StorageFailure.Part.JOURNAL, "another process uses its key")))
                 .isEqualTo("replica 3 halted: another process uses its key");

@@ -43,7 +43,9 @@ public final class ServerTls {
     private ServerTls(Path certificate, Path key, @Nullable Path clientAuthorities) throws IOException {
         for (Path file : Arrays.asList(certificate, key, clientAuthorities)) {
             if (file != null && !Files.isReadable(file)) {
-                throw new IOException("Cannot set up TLS because " + file + " does not exist or is not readable");
+                // The argument may be the key itself.
+                Object name = file.equals(key) ? "the key file" : file;
+                throw new IOException("Cannot set up TLS because " + name + " does not exist or is not readable");
             }
         }
         try {
