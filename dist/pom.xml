@@ -15,6 +15,7 @@
     <module.name>io.pbft.dist</module.name>
     <maven.deploy.skip>true</maven.deploy.skip>
     <top>${project.basedir}/..</top>
+    <argument.files>${top}/pbft-cli/src/main/resources/io/pbft/cli/run</argument.files>
     <executable.jar>${top}/pbft-cli/target/pbft.jar</executable.jar>
     <manual>${project.build.directory}/manual</manual>
   </properties>
@@ -94,6 +95,10 @@
                 <data>
                   <type>file</type><src>${executable.jar}</src><dst>/usr/lib/pbft/lib/pbft.jar</dst>
                   <mapper><type>perm</type></mapper>
+                </data>
+                <data>
+                  <type>directory</type><src>${argument.files}</src>
+                  <mapper><type>perm</type><prefix>/usr/lib/pbft/lib</prefix></mapper>
                 </data>
                 <data>
                   <type>link</type><linkName>/usr/bin/pbft</linkName><linkTarget>../lib/pbft/bin/pbft</linkTarget>

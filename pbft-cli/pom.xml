@@ -75,21 +75,6 @@
               <resources><resource><directory>${maven.multiModuleProjectDirectory}/dist/src/licences</directory></resource></resources>
             </configuration>
           </execution>
-          <!-- JavaCommand reads the JVM options of a replica from the launcher. -->
-          <execution>
-            <id>launcher</id>
-            <phase>process-resources</phase>
-            <goals><goal>copy-resources</goal></goals>
-            <configuration>
-              <outputDirectory>${project.build.outputDirectory}/io/pbft/cli/run</outputDirectory>
-              <resources>
-                <resource>
-                  <directory>${maven.multiModuleProjectDirectory}</directory>
-                  <includes><include>pbft</include></includes>
-                </resource>
-              </resources>
-            </configuration>
-          </execution>
         </executions>
       </plugin>
       <!-- One executable jar with everything in it: target/pbft.jar, which the launcher at the root runs. -->

@@ -9,6 +9,7 @@
     <file><source>${top}/LICENSE</source><fileMode>0644</fileMode></file>
   </files>
   <fileSets>
+    <fileSet><directory>${argument.files}</directory><outputDirectory>lib</outputDirectory><fileMode>0644</fileMode><directoryMode>0755</directoryMode></fileSet>
     <fileSet><directory>${manual}</directory><outputDirectory></outputDirectory><fileMode>0644</fileMode><directoryMode>0755</directoryMode></fileSet>
     <fileSet><directory>src/licences</directory><outputDirectory>licences</outputDirectory><fileMode>0644</fileMode><directoryMode>0755</directoryMode></fileSet>
     <fileSet><directory>src/service</directory><outputDirectory>service</outputDirectory><fileMode>0644</fileMode><directoryMode>0755</directoryMode></fileSet>

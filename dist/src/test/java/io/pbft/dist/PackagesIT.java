@@ -35,6 +35,8 @@ class PackagesIT {
         assertThat(first.resolve("licences/README.md")).isNotEmptyFile();
         assertThat(first.resolve("docs/monitoring/alerts.yml")).isNotEmptyFile();
         assertThat(first.resolve("service/pbft@.service")).isNotEmptyFile();
+        assertThat(first.resolve("lib/compiler.args")).isNotEmptyFile();
+        assertThat(first.resolve("lib/few-cpus.args")).isNotEmptyFile();
         assertSelfContainedManual(first);
 
         Run prepares = run(first, first + "/bin/pbft", "--version");
@@ -57,6 +59,8 @@ class PackagesIT {
         assertThat(contents.exit()).as(contents.err()).isZero();
         assertThat(contents.out().lines())
                 .anyMatch(line -> line.matches("-rwxr-xr-x root/root .* \\./usr/lib/pbft/bin/pbft"))
+                .anyMatch(line -> line.matches("-rw-r--r-- root/root .* \\./usr/lib/pbft/lib/compiler\\.args"))
+                .anyMatch(line -> line.matches("-rw-r--r-- root/root .* \\./usr/lib/pbft/lib/few-cpus\\.args"))
                 .anyMatch(line -> line.matches("-rw-r--r-- root/root .* \\./usr/lib/systemd/system/pbft@\\.service"))
                 .anyMatch(line -> line.endsWith(" ./usr/lib/systemd/system/pbft-recover@.service"))
                 .anyMatch(line -> line.endsWith(" ./usr/lib/systemd/system/pbft-gateway.service"))

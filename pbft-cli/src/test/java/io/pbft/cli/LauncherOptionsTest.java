@@ -57,6 +57,7 @@ class LauncherOptionsTest {
             new Case("get", "-Dpbft.accelerator=on", Outcome.STARTS, "pbft.accelerator", ""),
             new Case("get", "-XX:VMOptionsFile=options", Outcome.STARTS, "pbft.accelerator", ""),
             new Case("replica", "-XX:VMOptionsFile=options", Outcome.STARTS, "MaxInlineLevel", ""),
+            new Case("replica", "-XX:MaxInlineLevel=9", Outcome.STARTS, "MaxInlineLevel", ""),
             new Case("get", "-javaagent:lib/pbft.jar", Outcome.STARTS, "agent", ""),
             new Case(
                     "get",
@@ -109,6 +110,7 @@ class LauncherOptionsTest {
         manifest.getMainAttributes().putValue("Premain-Class", Probe.class.getName());
         String entry = Probe.class.getName().replace('.', '/') + ".class";
         Path jar = Files.createDirectory(installed.resolve("lib")).resolve("pbft.jar");
+        LauncherTest.copyArgumentFiles(installed.resolve("lib"));
         try (JarOutputStream out = new JarOutputStream(Files.newOutputStream(jar), manifest);
                 InputStream in = Probe.class.getResourceAsStream("/" + entry)) {
             out.putNextEntry(new JarEntry(entry));

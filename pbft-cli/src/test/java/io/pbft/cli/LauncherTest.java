@@ -31,6 +31,8 @@ import org.junit.jupiter.params.provider.ValueSource;
  */
 class LauncherTest {
     private static final long DEADLINE_SECONDS = 60;
+    private static final String BUILD = "pbft-cli/build";
+    private static final String ARGUMENT_FILES = "pbft-cli/src/main/resources/io/pbft/cli/run";
     private static final String REAL_HOME = System.getProperty("java.home");
 
     @TempDir
@@ -50,6 +52,8 @@ class LauncherTest {
         tools = Files.createDirectories(temporary.resolve("tools"));
         script(root.resolve("pbft"), Files.readString(launcher()));
         Path sources = Files.createDirectories(root.resolve("pbft-cli/src/main/java"));
+        Files.copy(launcher().resolveSibling(BUILD), root.resolve(BUILD));
+        copyArgumentFiles(Files.createDirectories(root.resolve(ARGUMENT_FILES)));
         Files.writeString(sources.resolve("Main.java"), "class Main {}");
         Files.writeString(root.resolve("pom.xml"), "<project/>");
         java("17.0.1");
@@ -102,7 +106,7 @@ class LauncherTest {
     /** If the launcher omitted a module, changes to that module would not trigger a rebuild. */
     @Test
     void watchesEveryModuleThatTheCommandDependsOn() throws IOException {
-        Matcher listed = Pattern.compile("\nmodules=\"([^\"]+)\"").matcher(Files.readString(launcher()));
+        Matcher listed = Pattern.compile("\nmodules=\"([^\"]+)\"").matcher(Files.readString(root.resolve(BUILD)));
         assertThat(listed.find()).isTrue();
         assertThat(listed.group(1).split(" ")).containsExactlyInAnyOrderElementsOf(consistsOf("pbft-cli"));
     }
@@ -150,11 +154,17 @@ class LauncherTest {
     }
 
     @Test
-    void buildsAgainWhenTheLauncherChangedBecauseTheJarContainsIt() throws Exception {
-        run(root.resolve("pbft"));
-        Files.setLastModifiedTime(
-                root.resolve("pbft"), FileTime.from(Instant.now().plusSeconds(5)));
-        assertThat(run(root.resolve("pbft")).err()).startsWith("building pbft (its sources have changed)");
+    void noBuildRunsTheLastBuildOnceThereIsOne() throws Exception {
+        assertThat(runWith("PBFT_NO_BUILD=1", "get").err()).startsWith("building pbft (first use");
+        Files.setLastModifiedTime(root.resolve("pom.xml"), FileTime.from(Instant.now().plusSeconds(5)));
+        assertThat(runWith("PBFT_NO_BUILD=1", "get").exit()).isEqualTo(7);
+        assertThat(builds()).hasSize(1);
+    }
+
+    /** A replica whose JVM has Conscrypt first accepts no X25519, and newer JDKs add post-quantum groups. */
+    @Test
+    void singleCallKeepsTheTlsGroupsOfTheJdk() throws Exception {
+        assertThat(run(root.resolve("pbft"), "get").out()).contains("[get]").doesNotContain("jdk.tls");
     }
 
     @Test
@@ -212,6 +222,11 @@ class LauncherTest {
         assertThat(run(installed.resolve("bin/pbft")).err()).isEmpty();
         assertThat(temporary.resolve("cache")).isNotEmptyDirectory();
         assertThat(installed.resolve("builds")).doesNotExist();
+
+        assertThat(run(installed.resolve("bin/pbft"), "replica").err())
+                .startsWith("pbft: there is no " + installed + "/lib/compiler.args");
+        copyArgumentFiles(installed.resolve("lib"));
+        assertThat(run(installed.resolve("bin/pbft"), "replica").out()).contains(JavaCommand.JIT_OPTIONS);
     }
 
     /** Release 0.3.0 made this directory the home of the user pbft, and a compromised replica can write to it. */
@@ -245,6 +260,7 @@ class LauncherTest {
                 .isEqualTo("C.UTF-8\n");
         assertThat(run(Path.of("env"), "LC_ALL=POSIX", pbft).out()).isEqualTo("C.UTF-8\n");
         assertThat(run(Path.of("env"), "LC_ALL=de_DE", pbft).out()).isEqualTo("de_DE\n");
+        assertThat(run(Path.of("env"), "LC_ALL=xx_XX.UTF-8", pbft, "put").out()).isEqualTo("C.UTF-8\n");
     }
 
     @Test
@@ -319,6 +335,7 @@ class LauncherTest {
         Path linkToLink = Files.createSymbolicLink(temporary.resolve("shorter"), Path.of("tools/short"));
         assertThat(run(link).out()).contains("[-jar]");
         assertThat(run(linkToLink).out()).contains("[-jar]");
+        assertThat(run(Path.of("sh"), "shorter").out()).contains("[-jar]");
         assertThat(builds()).hasSize(1);
     }
 
@@ -395,6 +412,12 @@ class LauncherTest {
         }
         assertThat(at).as("the root of the checkout").isNotNull();
         return Path.of(String.valueOf(at), "pbft");
+    }
+
+    static void copyArgumentFiles(Path directory) throws IOException {
+        for (String name : List.of("compiler.args", "few-cpus.args")) {
+            Files.copy(launcher().resolveSibling(ARGUMENT_FILES).resolve(name), directory.resolve(name));
+        }
     }
 
     /** Installs a stub JDK of this version, whose java prints one argument per line and exits with 7. */

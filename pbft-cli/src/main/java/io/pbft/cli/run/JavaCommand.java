@@ -11,8 +11,6 @@ import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Objects;
-import java.util.regex.Matcher;
-import java.util.regex.Pattern;
 
 /** Builds the command line of a child process that uses the same Java installation and jar as this process. */
 public final class JavaCommand {
@@ -30,19 +28,20 @@ public final class JavaCommand {
     private static final String HEAP_SIZE_OPTION = "-Xm[sx].*|-XX:(Min|Initial|Max)(HeapSize|RAM).*";
 
     /** The options that shorten the JIT compiler's warm-up. */
-    public static final List<String> JIT_OPTIONS = launcherOptions("compiler");
+    public static final List<String> JIT_OPTIONS = optionsIn("compiler.args");
 
     /** The Linux setting that controls whether a process can request transparent huge pages. */
     private static final Path HUGE_PAGES_SETTING_FILE = Path.of("/sys/kernel/mm/transparent_hugepage/enabled");
 
     private JavaCommand() {}
 
-    /** Reads a list from the launcher script, which defines and explains the options of all replicas. */
-    private static List<String> launcherOptions(String variable) {
-        try (InputStream in = Objects.requireNonNull(JavaCommand.class.getResourceAsStream("pbft"))) {
-            String script = new String(in.readAllBytes(), StandardCharsets.UTF_8);
-            Matcher list = Pattern.compile("\n" + variable + "=\"([^\"]+)\"").matcher(script);
-            return List.of(list.results().findFirst().orElseThrow().group(1).split("\\s+", -1));
+    /** Reads the options in one of the argument files that the launcher also uses. */
+    private static List<String> optionsIn(String file) {
+        try (InputStream in = Objects.requireNonNull(JavaCommand.class.getResourceAsStream(file))) {
+            return new String(in.readAllBytes(), StandardCharsets.UTF_8)
+                    .lines()
+                    .filter(line -> line.startsWith("-"))
+                    .toList();
         } catch (IOException e) {
             throw new UncheckedIOException(e);
         }
@@ -78,7 +77,7 @@ public final class JavaCommand {
     static List<String> replicaJvmOptions(List<String> ownOptions) {
         List<String> options = new ArrayList<>(List.of("-XX:+IgnoreUnrecognizedVMOptions"));
         options.addAll(JIT_OPTIONS);
-        options.addAll(launcherOptions("few_cpus"));
+        options.addAll(optionsIn("few-cpus.args"));
         if (supportsHugePages()) {
             options.add("-XX:+UseTransparentHugePages");
         }
