@@ -9,7 +9,6 @@ import java.security.KeyPairGenerator;
 import java.security.MessageDigest;
 import java.security.Security;
 import java.security.Signature;
-import java.security.spec.ECGenParameterSpec;
 import java.util.Arrays;
 import java.util.List;
 import java.util.Random;
@@ -49,11 +48,8 @@ class NativeProviderTest {
         assertThat(Cipher.getInstance(SEALS).getProvider().getName()).contains("Corretto");
         assertThat(MessageDigest.getInstance("SHA-256").getProvider().getName()).contains("Corretto");
         assertThat(Signature.getInstance("Ed25519").getProvider().getName()).contains("Corretto");
-        assertThat(KeyAgreement.getInstance("ECDH").getProvider().getName()).contains("Corretto");
         assertThat(KeyAgreement.getInstance("X25519").getProvider().getName()).isEqualTo(PLATFORM_CURVES);
-        assertThat(System.getProperty("jdk.tls.namedGroups"))
-                .as("JSSE prefers the fastest curve")
-                .startsWith("secp256r1,");
+        assertThat(System.getProperty("jdk.tls.namedGroups")).isNull();
         assertThat(MessageDigest.getInstance("SHA-512").getProvider().getName()).isEqualTo(PLATFORM_DIGESTS);
         assertThat(Cipher.getInstance("AES/CBC/PKCS5Padding").getProvider().getName())
                 .isEqualTo(PLATFORM_SEALS);
@@ -106,7 +102,7 @@ class NativeProviderTest {
 
     /** The peer of a connection may use only the JDK's implementations. */
     @Test
-    void signaturesAndKeyAgreementMatchTheJdk() throws Exception {
+    void signaturesMatchTheJdk() throws Exception {
         byte[] content = bytes(new Random(2), 130);
         KeyPair signer =
                 KeyPairGenerator.getInstance("Ed25519", PLATFORM_CURVES).generateKeyPair();
@@ -119,28 +115,12 @@ class NativeProviderTest {
         content[0]++;
         verifier.update(content);
         assertThat(verifier.verify(signature)).isFalse();
-
-        KeyPair ours = pair(KeyPairGenerator.getInstance("EC"));
-        KeyPair theirs = pair(KeyPairGenerator.getInstance("EC", PLATFORM_CURVES));
-        assertThat(agree(KeyAgreement.getInstance("ECDH"), ours, theirs))
-                .isEqualTo(agree(KeyAgreement.getInstance("ECDH", PLATFORM_CURVES), theirs, ours));
     }
 
     private static byte[] sign(Signature signature, KeyPair signer, byte[] content) throws GeneralSecurityException {
         signature.initSign(signer.getPrivate());
         signature.update(content);
         return signature.sign();
-    }
-
-    private static KeyPair pair(KeyPairGenerator generator) throws GeneralSecurityException {
-        generator.initialize(new ECGenParameterSpec("secp256r1"));
-        return generator.generateKeyPair();
-    }
-
-    private static byte[] agree(KeyAgreement agreement, KeyPair own, KeyPair other) throws GeneralSecurityException {
-        agreement.init(own.getPrivate());
-        agreement.doPhase(other.getPublic(), true);
-        return agreement.generateSecret();
     }
 
     /** TLS clones the digest of an unfinished handshake. */

@@ -14,8 +14,11 @@ import javax.net.ssl.SSLParameters;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Creates TLS engines that also work if Conscrypt is the first security provider. The JDK's TLS takes its primitives
- * from the first provider that has them, and two of Conscrypt's are incompatible with it. Thread-safe.
+ * Creates TLS engines with the JDK's default groups for the key exchange, except for finite fields, which would let an
+ * unauthenticated peer choose a very expensive handshake.
+ *
+ * <p>The engines also work if Conscrypt is the first security provider. The JDK's TLS takes its primitives from the
+ * first provider that has them, and two of Conscrypt's are incompatible with it. Thread-safe.
  */
 final class TlsEngines {
     private static boolean curvesLoaded;
@@ -24,13 +27,15 @@ final class TlsEngines {
 
     static SSLEngine newEngine(SSLContext context) {
         Provider jdk = TlsProviders.jdkCurves();
-        if (jdk == null || !isConscryptFirst()) {
-            return context.createSSLEngine();
+        Set<String> excluded = Set.of("DiffieHellman");
+        if (jdk != null && isConscryptFirst()) {
+            loadCurves(context, jdk);
+            // The JDK's TLS cannot use Conscrypt's X25519 keys, which leaves the NIST curves.
+            excluded = Set.of("DiffieHellman", "XDH");
         }
-        loadCurves(context, jdk);
         SSLEngine engine = context.createSSLEngine();
         SSLParameters parameters = engine.getSSLParameters();
-        parameters.setAlgorithmConstraints(new WithoutXdh());
+        parameters.setAlgorithmConstraints(new Without(excluded));
         engine.setSSLParameters(parameters);
         return engine;
     }
@@ -71,11 +76,10 @@ final class TlsEngines {
         }
     }
 
-    /** Leaves the NIST curves for the key exchange, because the JDK's TLS cannot use Conscrypt's X25519 keys. */
-    private static final class WithoutXdh implements AlgorithmConstraints {
+    private record Without(Set<String> algorithms) implements AlgorithmConstraints {
         @Override
         public boolean permits(Set<CryptoPrimitive> uses, String algorithm, @Nullable AlgorithmParameters parameters) {
-            return !algorithm.equals("XDH");
+            return !algorithms.contains(algorithm);
         }
 
         @Override
