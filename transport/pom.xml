@@ -19,6 +19,8 @@
   <dependencies>
     <dependency><groupId>io.pbft</groupId><artifactId>pbft-protocol</artifactId></dependency>
     <dependency><groupId>io.netty</groupId><artifactId>netty-handler</artifactId></dependency>
+    <!-- Only for HttpDecoderMeter, whose users depend on the codec themselves. -->
+    <dependency><groupId>io.netty</groupId><artifactId>netty-codec-http</artifactId><optional>true</optional></dependency>
     <dependency><groupId>io.netty</groupId><artifactId>netty-transport-classes-epoll</artifactId></dependency>
     <dependency><groupId>io.netty</groupId><artifactId>netty-transport-native-epoll</artifactId><classifier>linux-x86_64</classifier><scope>runtime</scope></dependency>
     <dependency><groupId>io.netty</groupId><artifactId>netty-transport-native-epoll</artifactId><classifier>linux-aarch_64</classifier><scope>runtime</scope></dependency>

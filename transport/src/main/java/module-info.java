@@ -12,6 +12,7 @@ module io.pbft.transport {
     requires org.bouncycastle.provider;
     requires org.slf4j;
     requires static com.google.errorprone.annotations;
+    requires static io.netty.codec.http;
     requires static transitive org.jspecify;
 
     exports io.pbft.transport;

@@ -8,6 +8,7 @@ import io.netty.handler.codec.http.HttpContent;
 import io.netty.handler.codec.http.HttpRequest;
 import io.netty.util.ReferenceCountUtil;
 import io.pbft.transport.BufferLimit;
+import io.pbft.transport.HttpDecoderMeter;
 import java.time.Duration;
 import java.util.ArrayDeque;
 import java.util.Queue;
@@ -26,6 +27,7 @@ import org.slf4j.LoggerFactory;
 @SuppressWarnings("FutureReturnValueIgnored") // Closing cannot fail in a way that needs handling.
 final class Connection extends ChannelInboundHandlerAdapter {
     private static final Logger LOG = LoggerFactory.getLogger(Connection.class);
+    private static final int HEADER_BYTES_MAX = 32 << 10;
 
     /** A decoded part of a request, with the bytes that the budget counts for it. */
     private record Part(Object message, int bytes) {}
@@ -33,7 +35,7 @@ final class Connection extends ChannelInboundHandlerAdapter {
     private final SocketChannel channel;
     private final Budget budget;
     private final BufferLimit.Account account;
-    private final DecoderMeter meter;
+    private final HttpDecoderMeter meter;
     private final Consumer<Exchange> routes;
     private final Duration timeout;
 
@@ -49,7 +51,7 @@ final class Connection extends ChannelInboundHandlerAdapter {
         this.channel = channel;
         this.budget = budget;
         this.account = budget.openAccount(channel);
-        this.meter = new DecoderMeter(change -> budget.add(account, change));
+        this.meter = new HttpDecoderMeter(HEADER_BYTES_MAX, change -> budget.add(account, change));
         this.routes = routes;
         this.timeout = timeout;
     }

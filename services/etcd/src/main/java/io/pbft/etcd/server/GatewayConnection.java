@@ -16,15 +16,19 @@ import io.netty.handler.codec.http.HttpContent;
 import io.netty.handler.codec.http.HttpHeaderNames;
 import io.netty.handler.codec.http.HttpMessage;
 import io.netty.handler.codec.http.HttpMethod;
+import io.netty.handler.codec.http.HttpObject;
 import io.netty.handler.codec.http.HttpObjectAggregator;
+import io.netty.handler.codec.http.HttpRequest;
 import io.netty.handler.codec.http.HttpResponseStatus;
 import io.netty.handler.codec.http.HttpServerKeepAliveHandler;
 import io.netty.handler.codec.http.HttpUtil;
 import io.netty.handler.codec.http.HttpVersion;
+import io.netty.handler.codec.http.LastHttpContent;
 import io.pbft.etcd.rpc.GrpcStatusCode;
 import io.pbft.etcd.rpc.Method;
 import io.pbft.etcd.rpc.RpcException;
 import io.pbft.transport.BufferLimit;
+import io.pbft.transport.HttpDecoderMeter;
 import java.util.ArrayDeque;
 import java.util.List;
 import java.util.Queue;
@@ -40,10 +44,12 @@ final class GatewayConnection extends SimpleChannelInboundHandler<FullHttpReques
     /** The connection keeps reading during a call to notice when the client closes it, so the queue needs a limit. */
     private static final int PIPELINED_MAX = 16;
 
+    private static final int HEADER_BYTES_MAX = 8 << 10;
+
     private static final Pattern API_PATH = Pattern.compile("/v3(?:beta)?/(?<method>.*)");
     private static final Pattern ADMIN_PATH = Pattern.compile("(auth|cluster|maintenance)/.*");
 
-    /** A complete request. It retains no header fields, because {@link HeaderMeter} no longer counts them. */
+    /** A complete request. It retains no header fields, because the account no longer counts them. */
     @SuppressWarnings("ArrayRecordComponent") // Requests are never compared.
     private record Request(
             HttpMethod method,
@@ -70,12 +76,12 @@ final class GatewayConnection extends SimpleChannelInboundHandler<FullHttpReques
     }
 
     static List<ChannelHandler> newHandlers(ServerContext endpoint, BufferLimit.Account account) {
-        HeaderMeter meter = new HeaderMeter(account);
+        HttpDecoderMeter meter = new HttpDecoderMeter(HEADER_BYTES_MAX, account::add);
         return List.of(
-                meter.newCodec(),
                 meter,
+                meter.newCodec(),
                 new HttpServerKeepAliveHandler(),
-                new BoundedBodyAggregator(account),
+                new BoundedBodyAggregator(account, meter),
                 new GatewayConnection(endpoint, account));
     }
 
@@ -138,7 +144,7 @@ final class GatewayConnection extends SimpleChannelInboundHandler<FullHttpReques
         } else if (request.failure() != null) {
             FullHttpResponse response = GatewayCall.errorResponse(new RpcException(
                     GrpcStatusCode.INVALID_ARGUMENT,
-                    "malformed HTTP request, or its headers exceed 8 KiB or " + HeaderMeter.FIELDS_MAX + " fields"));
+                    "malformed HTTP request, or its headers exceed 8 KiB"));
             HttpUtil.setKeepAlive(response, false);
             return response;
         }
@@ -172,13 +178,31 @@ final class GatewayConnection extends SimpleChannelInboundHandler<FullHttpReques
     /** Collects a request's body. An oversized body is discarded, and gets the status of an oversized gRPC message. */
     private static final class BoundedBodyAggregator extends HttpObjectAggregator {
         private final BufferLimit.Account account;
+        private final HttpDecoderMeter meter;
 
-        /** The bytes of the incomplete body that count against the account. */
+        // The bytes of the incomplete request that count against the account.
+        private int headBytes;
         private int accountedBytes;
 
-        BoundedBodyAggregator(BufferLimit.Account account) {
+        BoundedBodyAggregator(BufferLimit.Account account, HttpDecoderMeter meter) {
             super(BODY_BYTES_MAX);
             this.account = account;
+            this.meter = meter;
+        }
+
+        @Override
+        public void channelRead(ChannelHandlerContext context, Object part) throws Exception {
+            boolean ends = part instanceof LastHttpContent || ((HttpObject) part).decoderResult().isFailure();
+            super.channelRead(context, part);
+            // This must come last, because the aggregator may add a Content-Length, which the meter counts.
+            int bytes = meter.takePart();
+            if (ends) {
+                account.add(-headBytes);
+                headBytes = 0;
+            } else if (part instanceof HttpRequest) {
+                headBytes = bytes;
+                account.add(bytes);
+            }
         }
 
         @Override

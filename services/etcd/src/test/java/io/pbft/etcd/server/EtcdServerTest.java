@@ -72,6 +72,9 @@ class EtcdServerTest {
     private static final String RANGE = "etcdserverpb.KV/Range";
     private static final String WATCH = "etcdserverpb.Watch/Watch";
     private static final String LOCK = "v3lockpb.Lock/Lock";
+    /** The most that a head with few fields counts. It includes the part of the body that arrived in the same read. */
+    private static final int HEAD_BYTES = 17_000;
+
     private static final String FIELD = "a: " + "b".repeat(60) + "\r\n";
     private static final InetSocketAddress ANY_PORT = new InetSocketAddress(InetAddress.getLoopbackAddress(), 0);
     private static final ObjectMapper JSON = new ObjectMapper();
@@ -298,13 +301,13 @@ class EtcdServerTest {
         try (Socket socket = connect()) {
             String head = "POST /livez HTTP/1.1\r\nTransfer-Encoding: chunked\r\n\r\n";
             socket.getOutputStream().write((head + chunk(100_000)).getBytes(UTF_8));
-            awaitBuffered(100_000, 101_000);
+            awaitBuffered(100_000, 100_000 + HEAD_BYTES);
             // An empty chunk completes the body, and a large one makes it oversized.
             socket.getOutputStream().write(chunk(furtherBytes).getBytes(UTF_8));
             var lines = new BufferedReader(new InputStreamReader(socket.getInputStream(), UTF_8));
             assertThat(lines.readLine()).endsWith(status);
             // The head of a discarded body counts until that body ends.
-            awaitBuffered(0, furtherBytes == 0 ? 0 : 1_000);
+            awaitBuffered(0, furtherBytes == 0 ? 100 : HEAD_BYTES);
         }
     }
 
@@ -324,10 +327,12 @@ class EtcdServerTest {
             if (incomplete.equals("discarded body")) {
                 assertThat(socket.getInputStream().readNBytes(12)).asString().endsWith("429");
             }
-            awaitBuffered(20_000, 23_000);
+            awaitBuffered(20_000, 50_000);
             socket.getOutputStream().write("\r\n".getBytes(UTF_8));
-            awaitBuffered(0, 0);
+            // Only the decoder's line buffer remains.
+            awaitBuffered(0, 2L * (line + fields + chunked).length());
         }
+        awaitBuffered(0, 0);
     }
 
     @Test
@@ -337,18 +342,19 @@ class EtcdServerTest {
             for (int i = 0; i < 10; i++) {
                 socket.getOutputStream().write(request("/livez?" + "x".repeat(4_000), FIELD.repeat(98), ""));
             }
-            awaitBuffered(40_000, 41_000);
+            // The decoder's line buffer counts with up to twice the size of one head.
+            awaitBuffered(40_000, 62_000);
         }
         awaitBuffered(0, 0);
     }
 
     @Test
-    void requestMayHaveAHundredHeaderFields() throws Exception {
+    void requestMayHaveEightKibibytesOfHeaders() throws Exception {
         String start = "POST /livez HTTP/1.1\r\nTransfer-Encoding: chunked\r\n";
-        String largest = start + FIELD.repeat(99) + "\r\n" + chunk(0);
-        String tooMany = start + FIELD.repeat(99) + "Connection: close\r\n\r\n" + chunk(0);
+        String largest = start + FIELD.repeat(129) + "\r\n" + chunk(0);
+        String tooLarge = start + FIELD.repeat(130) + "\r\n" + chunk(0);
         try (Socket socket = connect()) {
-            socket.getOutputStream().write((largest + largest + tooMany).getBytes(UTF_8));
+            socket.getOutputStream().write((largest + largest + tooLarge).getBytes(UTF_8));
             var lines = new BufferedReader(new InputStreamReader(socket.getInputStream(), UTF_8));
             assertThat(lines.lines().filter(line -> line.startsWith("HTTP/")).limit(3))
                     .containsExactly("HTTP/1.1 200 OK", "HTTP/1.1 200 OK", "HTTP/1.1 400 Bad Request");

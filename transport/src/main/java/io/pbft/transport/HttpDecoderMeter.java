@@ -1,4 +1,4 @@
-package io.pbft.gateway;
+package io.pbft.transport;
 
 import io.netty.buffer.ByteBuf;
 import io.netty.channel.ChannelHandlerContext;
@@ -12,14 +12,14 @@ import java.util.function.LongConsumer;
  * Estimates the memory of a connection's HTTP decoder and of the parts that it emits. Large or numerous headers can occupy
  * more memory than a body. This handler precedes the decoder in the pipeline.
  */
-final class DecoderMeter extends ChannelInboundHandlerAdapter {
-    private static final int HEADER_BYTES_MAX = 32 << 10;
-
+@SuppressWarnings("exports") // Only HTTP listeners use this class, and they require Netty's HTTP codec themselves.
+public final class HttpDecoderMeter extends ChannelInboundHandlerAdapter {
     /** The objects of a header field and of a decoded part, without their text. */
     private static final int FIELD_BYTES = 160;
 
     private static final int PART_BYTES = 384;
 
+    private final int headerBytesMax;
     private final LongConsumer onChange;
 
     // The bytes and header fields that have arrived since the last decoded part.
@@ -29,18 +29,22 @@ final class DecoderMeter extends ChannelInboundHandlerAdapter {
     private int pendingBytesPeak;
     private long reportedBytes;
 
-    /** @param onChange receives each change of the decoder's memory, in bytes */
-    DecoderMeter(LongConsumer onChange) {
+    /**
+     * @param headerBytesMax the limit for the request line, and for all header fields together
+     * @param onChange receives each change of the decoder's memory, in bytes
+     */
+    public HttpDecoderMeter(int headerBytesMax, LongConsumer onChange) {
+        this.headerBytesMax = headerBytesMax;
         this.onChange = onChange;
     }
 
-    HttpServerCodec newCodec() {
+    public HttpServerCodec newCodec() {
         HttpDecoderConfig config = new HttpDecoderConfig()
-                .setMaxInitialLineLength(HEADER_BYTES_MAX)
-                .setMaxHeaderSize(HEADER_BYTES_MAX)
+                .setMaxInitialLineLength(headerBytesMax)
+                .setMaxHeaderSize(headerBytesMax)
                 .setHeadersFactory(countFields(DefaultHttpHeadersFactory.headersFactory()))
                 .setTrailersFactory(countFields(DefaultHttpHeadersFactory.trailersFactory()));
-        // Connection limits the pipelined requests by pausing its reads.
+        // The listener limits the pipelined requests itself.
         return new HttpServerCodec(config, Integer.MAX_VALUE);
     }
 
@@ -54,7 +58,7 @@ final class DecoderMeter extends ChannelInboundHandlerAdapter {
     @Override
     public void channelRead(ChannelHandlerContext context, Object data) {
         // The decoder discards all input after a head that exceeds its limits.
-        pendingBytes = Math.min(2 * HEADER_BYTES_MAX, pendingBytes + ((ByteBuf) data).readableBytes());
+        pendingBytes = Math.min(2 * headerBytesMax, pendingBytes + ((ByteBuf) data).readableBytes());
         context.fireChannelRead(data);
         // The decoder copies each line into a buffer that never shrinks.
         pendingBytesPeak = Math.max(pendingBytesPeak, pendingBytes);
@@ -64,7 +68,7 @@ final class DecoderMeter extends ChannelInboundHandlerAdapter {
     }
 
     /** Returns the size of the part that the decoder has just emitted, for which the caller becomes responsible. */
-    int takePart() {
+    public int takePart() {
         int bytes = PART_BYTES + pendingBytes + FIELD_BYTES * pendingFields;
         pendingBytes = 0;
         pendingFields = 0;
