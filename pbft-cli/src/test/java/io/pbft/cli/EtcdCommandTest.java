@@ -36,8 +36,8 @@ class EtcdCommandTest {
             --members http://127.0.0.1:2379,b:2379 | --members: expected a URL
             --members http://127.0.0.1:2380        | does not contain this front end, http://127.0.0.1:2379
             --members http://127.0.0.1:2379        | cluster.json
-            --auto-compaction 5                    | such as 30m, 1h or 10000rev, found "5"
-            --watch-progress-interval 0s           | such as 5s or 10m, found "0s"
+            --auto-compaction 5                    | such as 30m, 24h or 7d, found "5"
+            --watch-progress-interval 0s           | expected a duration from 1s to 99999d
             """)
     void invalidOptionIsExplained(String options, String message) {
         assertFails(temp, options, message);

@@ -4,6 +4,7 @@ import io.pbft.cli.cluster.ClusterDirectory;
 import io.pbft.cli.cluster.PublicKeyConverter;
 import io.pbft.cli.governance.ProposeOptions;
 import io.pbft.cli.governance.StallRisks;
+import io.pbft.cli.text.Durations;
 import io.pbft.client.admin.internal.Reconfiguration;
 import io.pbft.protocol.ClusterConfig;
 import io.pbft.protocol.governance.Action;
@@ -18,11 +19,8 @@ import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
 import java.util.concurrent.Callable;
-import java.util.regex.Matcher;
-import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
-import picocli.CommandLine.ITypeConverter;
 import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Model.CommandSpec;
 import picocli.CommandLine.Option;
@@ -32,24 +30,6 @@ import picocli.CommandLine.TypeConversionException;
 /** The subcommands of {@code pbft recover} that administrators sign. */
 public final class RecoveryPolicyCommand {
     private RecoveryPolicyCommand() {}
-
-    /** Parses a duration such as {@code 24h} into seconds. */
-    static final class SecondsConverter implements ITypeConverter<Integer> {
-        private static final Pattern DURATION_PATTERN = Pattern.compile("([0-9]{1,4})([smhd])");
-        private static final Map<String, Integer> SECONDS_PER_UNIT = Map.of("s", 1, "m", 60, "h", 3_600, "d", 86_400);
-
-        @Override
-        public Integer convert(String text) {
-            if (text.equals("0")) {
-                return 0;
-            }
-            Matcher form = DURATION_PATTERN.matcher(text);
-            if (!form.matches()) {
-                throw new TypeConversionException("expected up to four digits and s, m, h or d, such as 24h");
-            }
-            return Integer.parseInt(form.group(1)) * SECONDS_PER_UNIT.getOrDefault(form.group(2), 1);
-        }
-    }
 
     /** {@code pbft recover enable}. */
     @Command(
@@ -85,19 +65,17 @@ public final class RecoveryPolicyCommand {
         @Option(
                 names = "--period",
                 paramLabel = "TIME",
-                converter = SecondsConverter.class,
                 description = "Recover every replica once in this time (initially 24h).")
-        private @Nullable Integer periodSeconds;
+        private @Nullable String period;
 
         @Option(
                 names = "--key-lifetime",
                 paramLabel = "TIME",
-                converter = SecondsConverter.class,
                 description = "Make clients ignore replica keys that are older than this, which must be at "
                         + "least two periods. This protects clients that were offline, but stops all "
                         + "clients if recoveries stall for that long. With 0, keys never expire (initially "
                         + "0).")
-        private @Nullable Integer keyLifetimeSeconds;
+        private @Nullable String keyLifetime;
 
         @Option(
                 names = "--prune-history",
@@ -122,6 +100,10 @@ public final class RecoveryPolicyCommand {
                 }
                 return apply(change, policy, options, spec.commandLine().getOut());
             }
+        }
+
+        private static int seconds(String option, String text, String least) {
+            return Math.toIntExact(Durations.parse(option, text, least, "9999d").toSeconds());
         }
 
         private List<Action> actions(ClusterConfig cluster) {
@@ -156,8 +138,8 @@ public final class RecoveryPolicyCommand {
             int periodBefore = before.isEnabled() ? before.periodSeconds() : DEFAULT_PERIOD_SECONDS;
             try {
                 RecoveryPolicy policy = new RecoveryPolicy(
-                        periodSeconds == null ? periodBefore : periodSeconds,
-                        keyLifetimeSeconds == null ? before.keyLifetimeSeconds() : keyLifetimeSeconds,
+                        period == null ? periodBefore : seconds("--period", period, "1s"),
+                        keyLifetime == null ? before.keyLifetimeSeconds() : seconds("--key-lifetime", keyLifetime, "0"),
                         agents);
                 policy.checkAgents(cluster.replicas());
                 return policy;

@@ -4,6 +4,7 @@ import io.pbft.cli.cluster.ClientIdentityOptions;
 import io.pbft.cli.cluster.TrustOption;
 import io.pbft.cli.support.HostPort;
 import io.pbft.cli.support.ShutdownSignal;
+import io.pbft.cli.text.Durations;
 import io.pbft.client.ClientConfig;
 import io.pbft.crypto.NativeProvider;
 import io.pbft.etcd.ClusterEtcd;
@@ -20,7 +21,6 @@ import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.Locale;
 import java.util.Objects;
 import java.util.concurrent.Callable;
 import java.util.concurrent.CompletableFuture;
@@ -192,7 +192,7 @@ public final class EtcdCommand implements Callable<Integer> {
     }
 
     private ClusterEtcd.Options frontEndOptions() {
-        Duration progress = parseDuration("--watch-progress-interval", progressInterval, "5s or 10m");
+        Duration progress = Durations.parse("--watch-progress-interval", progressInterval, "1s", "99999d");
         if (compactionRetention == null) {
             return new ClusterEtcd.Options(progress, 0, Duration.ZERO);
         }
@@ -201,13 +201,6 @@ public final class EtcdCommand implements Callable<Integer> {
                     progress, Long.parseLong(compactionRetention.replace("rev", "")), Duration.ZERO);
         }
         return new ClusterEtcd.Options(
-                progress, 0, parseDuration("--auto-compaction", compactionRetention, "30m, 1h or 10000rev"));
-    }
-
-    private static Duration parseDuration(String option, String text, String examples) {
-        if (!text.matches("[1-9]\\d{0,5}[smh]")) {
-            throw CliException.usage(option + ": expected a value such as " + examples + ", found \"" + text + "\"");
-        }
-        return Duration.parse("PT" + text.toUpperCase(Locale.ROOT));
+                progress, 0, Durations.parse("--auto-compaction", compactionRetention, "1s", "99999d"));
     }
 }
