@@ -24,7 +24,8 @@ module io.pbft.checkpoint {
             io.pbft.audit,
             io.pbft.cli,
             io.pbft.gateway,
-            io.pbft.replica;
+            io.pbft.replica,
+            io.pbft.testing;
     exports io.pbft.checkpoint.journal;
     exports io.pbft.checkpoint.store;
     exports io.pbft.checkpoint.tree;

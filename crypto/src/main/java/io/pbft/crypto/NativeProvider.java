@@ -1,6 +1,5 @@
 package io.pbft.crypto;
 
-import java.security.KeyFactory;
 import java.security.Provider;
 import java.security.Security;
 import java.util.Locale;
@@ -25,11 +24,8 @@ import org.jspecify.annotations.Nullable;
 public final class NativeProvider extends Provider {
     private static final long serialVersionUID = 1;
     private static final String NAME = "PbftNative";
-    private static final Set<String> OFFERED_SERVICES = Set.of(
-            "Cipher.AES/GCM/NOPADDING",
-            "MessageDigest.SHA-256",
-            "Signature.ED25519",
-            "KeyFactory.ED25519");
+    private static final Set<String> OFFERED_SERVICES =
+            Set.of("Cipher.AES/GCM/NOPADDING", "MessageDigest.SHA-256", "Signature.ED25519", "KeyFactory.ED25519");
 
     private final transient Provider delegate;
 

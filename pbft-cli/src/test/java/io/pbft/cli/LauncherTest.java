@@ -156,7 +156,8 @@ class LauncherTest {
     @Test
     void noBuildRunsTheLastBuildOnceThereIsOne() throws Exception {
         assertThat(runWith("PBFT_NO_BUILD=1", "get").err()).startsWith("building pbft (first use");
-        Files.setLastModifiedTime(root.resolve("pom.xml"), FileTime.from(Instant.now().plusSeconds(5)));
+        Files.setLastModifiedTime(
+                root.resolve("pom.xml"), FileTime.from(Instant.now().plusSeconds(5)));
         assertThat(runWith("PBFT_NO_BUILD=1", "get").exit()).isEqualTo(7);
         assertThat(builds()).hasSize(1);
     }

@@ -20,7 +20,9 @@ class TlsEnginesTest {
         SSLEngine engine = TlsEngines.newEngine(SSLContext.getDefault());
         assertThat(clientHello(engine)).contains(X25519_AND_P256).doesNotContain(FINITE_FIELD_GROUPS);
         // Some installations disable these groups in java.security, which would hide a missing constraint.
-        assertThat(engine.getSSLParameters().getAlgorithmConstraints().permits(Set.of(KEY_AGREEMENT), "DiffieHellman", null))
+        assertThat(engine.getSSLParameters()
+                        .getAlgorithmConstraints()
+                        .permits(Set.of(KEY_AGREEMENT), "DiffieHellman", null))
                 .isFalse();
     }
 

@@ -1,11 +1,11 @@
 package io.pbft.checkpoint.lmdb;
 
 import io.pbft.checkpoint.StorageFailure;
+import io.pbft.checkpoint.io.Directories;
 import io.pbft.checkpoint.io.Threads;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import org.lmdbjava.Meta;
 import org.slf4j.Logger;
@@ -89,11 +89,8 @@ final class LmdbLibrary {
         }
 
         private static void delete(Path directory) {
-            try (Stream<Path> files = Files.list(directory)) {
-                for (Path file : files.toList()) {
-                    Files.delete(file);
-                }
-                Files.delete(directory);
+            try {
+                Directories.delete(directory);
             } catch (IOException e) {
                 LOG.debug("Cannot delete {} now, so it will be deleted on exit", directory, e);
             }

@@ -1,5 +1,6 @@
 package io.pbft.cli.cluster;
 
+import io.pbft.checkpoint.io.Directories;
 import io.pbft.cli.container.Deployment;
 import io.pbft.crypto.io.DurableFiles;
 import io.pbft.protocol.ClusterConfig;
@@ -15,7 +16,6 @@ import java.nio.file.attribute.PosixFilePermissions;
 import java.util.List;
 import java.util.Map;
 import java.util.stream.IntStream;
-import java.util.stream.Stream;
 
 /** Creates a cluster whose replicas run in containers. */
 final class DeploymentFiles {
@@ -35,7 +35,8 @@ final class DeploymentFiles {
             try {
                 write(directory, deployment.renderFiles(content(clusterDir, cluster)));
                 for (int id = 0; id < replicas; id++) {
-                    deleteReplicaDirectory(clusterDir.replicaDirectory(id));
+                    // The new data directory would allow a second first start with the same key.
+                    Directories.delete(clusterDir.replicaDirectory(id));
                 }
             } catch (IOException e) {
                 throw CliException.usage(
@@ -69,15 +70,5 @@ final class DeploymentFiles {
             DurableFile.write(file, entry.getValue().getBytes(StandardCharsets.UTF_8));
             Files.setPosixFilePermissions(file, PosixFilePermissions.fromString("rw-r--r--"));
         }
-    }
-
-    /** Deletes a new data directory, because it would allow a second first start with the same key. */
-    private static void deleteReplicaDirectory(Path replica) throws IOException {
-        try (Stream<Path> files = Files.list(replica)) {
-            for (Path file : files.toList()) {
-                Files.delete(file);
-            }
-        }
-        Files.delete(replica);
     }
 }

@@ -1,5 +1,6 @@
 package io.pbft.cli.guest;
 
+import io.pbft.checkpoint.io.Directories;
 import io.pbft.crypto.io.DurableFiles;
 import io.pbft.support.CliException;
 import java.io.IOException;
@@ -8,7 +9,6 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.attribute.PosixFilePermissions;
 import java.util.ArrayList;
-import java.util.Comparator;
 import java.util.List;
 import java.util.Optional;
 import java.util.stream.Stream;
@@ -179,11 +179,7 @@ final class DebianImageBuilder implements AutoCloseable {
     /** Deletes a directory tree inside the temporary directory. */
     private void delete(Path tree) throws IOException {
         if (Files.exists(tree) && tree.toRealPath().startsWith(workDirectory.toRealPath())) {
-            try (Stream<Path> files = Files.walk(tree)) {
-                for (Path file : files.sorted(Comparator.reverseOrder()).toList()) {
-                    Files.delete(file);
-                }
-            }
+            Directories.delete(tree);
         }
     }
 

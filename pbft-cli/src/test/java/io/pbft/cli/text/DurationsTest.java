@@ -16,7 +16,8 @@ class DurationsTest {
     }
 
     @ParameterizedTest
-    @ValueSource(strings = {"", "5", "0", "59s", "8d", "-1h", "1.5h", "5ms", "1M", "999999999d", "99999999999999999999s"})
+    @ValueSource(
+            strings = {"", "5", "0", "59s", "8d", "-1h", "1.5h", "5ms", "1M", "999999999d", "99999999999999999999s"})
     void invalidValueNamesTheOptionAndItsRange(String text) {
         assertThatThrownBy(() -> Durations.parse("--time", text, "1m", "7d"))
                 .hasMessageStartingWith("--time: expected a duration from 1m to 7d")

@@ -143,8 +143,7 @@ final class GatewayConnection extends SimpleChannelInboundHandler<FullHttpReques
             throw oversized;
         } else if (request.failure() != null) {
             FullHttpResponse response = GatewayCall.errorResponse(new RpcException(
-                    GrpcStatusCode.INVALID_ARGUMENT,
-                    "malformed HTTP request, or its headers exceed 8 KiB"));
+                    GrpcStatusCode.INVALID_ARGUMENT, "malformed HTTP request, or its headers exceed 8 KiB"));
             HttpUtil.setKeepAlive(response, false);
             return response;
         }
@@ -192,7 +191,8 @@ final class GatewayConnection extends SimpleChannelInboundHandler<FullHttpReques
 
         @Override
         public void channelRead(ChannelHandlerContext context, Object part) throws Exception {
-            boolean ends = part instanceof LastHttpContent || ((HttpObject) part).decoderResult().isFailure();
+            boolean ends = part instanceof LastHttpContent
+                    || ((HttpObject) part).decoderResult().isFailure();
             super.channelRead(context, part);
             // This must come last, because the aggregator may add a Content-Length, which the meter counts.
             int bytes = meter.takePart();

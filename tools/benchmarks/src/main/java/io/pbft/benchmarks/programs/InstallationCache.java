@@ -1,14 +1,13 @@
 package io.pbft.benchmarks.programs;
 
+import io.pbft.checkpoint.io.Directories;
 import java.io.IOException;
 import java.nio.channels.FileChannel;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.StandardOpenOption;
-import java.util.Comparator;
 import java.util.UUID;
-import java.util.stream.Stream;
 
 /**
  * A directory of installations that concurrent processes share. A conda environment cannot be renamed, so each
@@ -60,22 +59,12 @@ record InstallationCache(Path root) {
 
     private static void install(Path target, Path scratch, Installer installer)
             throws IOException, InterruptedException {
-        delete(target);
-        delete(scratch);
+        Directories.delete(target);
+        Directories.delete(scratch);
         try {
             installer.install(target, Files.createDirectory(scratch));
         } finally {
-            delete(scratch);
-        }
-    }
-
-    private static void delete(Path directory) throws IOException {
-        if (Files.exists(directory)) {
-            try (Stream<Path> paths = Files.walk(directory)) {
-                for (Path path : paths.sorted(Comparator.reverseOrder()).toList()) {
-                    Files.delete(path);
-                }
-            }
+            Directories.delete(scratch);
         }
     }
 }

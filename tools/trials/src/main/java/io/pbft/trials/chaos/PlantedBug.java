@@ -53,7 +53,8 @@ enum PlantedBug {
             }
         }
         for (String name : List.of("compiler.args", "few-cpus.args")) {
-            Files.copy(checkout.resolve("pbft-cli/src/main/resources/io/pbft/cli/run/" + name), jar.resolveSibling(name));
+            Files.copy(
+                    checkout.resolve("pbft-cli/src/main/resources/io/pbft/cli/run/" + name), jar.resolveSibling(name));
         }
         Path launcher = Files.createDirectories(target.resolve("bin")).resolve("pbft");
         return Files.copy(checkout.resolve("pbft"), launcher, StandardCopyOption.COPY_ATTRIBUTES);

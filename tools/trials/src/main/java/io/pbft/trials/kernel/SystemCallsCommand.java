@@ -2,6 +2,7 @@ package io.pbft.trials.kernel;
 
 import io.pbft.benchmarks.Programs;
 import io.pbft.benchmarks.programs.ProgramInstaller;
+import io.pbft.checkpoint.io.Directories;
 import io.pbft.crypto.Bytes;
 import io.pbft.guest.image.RootFileSystem;
 import io.pbft.guest.linux.Guest;
@@ -14,12 +15,10 @@ import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
-import java.util.Comparator;
 import java.util.List;
 import java.util.Locale;
 import java.util.Objects;
 import java.util.concurrent.Callable;
-import java.util.stream.Stream;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
 
@@ -49,11 +48,7 @@ public final class SystemCallsCommand implements Callable<Integer> {
         try {
             return compare(directory);
         } finally {
-            try (Stream<Path> paths = Files.walk(directory)) {
-                for (Path path : paths.sorted(Comparator.reverseOrder()).toList()) {
-                    Files.delete(path);
-                }
-            }
+            Directories.delete(directory);
         }
     }
 
