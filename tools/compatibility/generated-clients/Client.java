@@ -12,7 +12,9 @@ import org.openapitools.client.model.*;
 /** Calls Desk through the generated client. The arguments are the gateway's URL and the active version. Needs -ea. */
 public final class Client {
     public static void main(String[] args) throws Exception {
-        DefaultApi desk = new DefaultApi(new ApiClient().setBasePath(args[0]).setReadTimeout(70_000));
+        ApiClient client = new ApiClient().setBasePath(args[0]).setReadTimeout(70_000);
+        client.addDefaultHeader("Authorization", "Bearer " + System.getenv("PBFT_GATEWAY_TOKEN"));
+        DefaultApi desk = new DefaultApi(client);
         BigDecimal amount = new BigDecimal("12345678901234567890.10");
         BigDecimal units = new BigDecimal("18446744073709551617");
         TermsInput terms = new TermsInput()

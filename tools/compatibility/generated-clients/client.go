@@ -25,6 +25,7 @@ func check(valid bool, found any) {
 func main() {
 	config, version := api.NewConfiguration(), os.Args[2]
 	config.Servers = api.ServerConfigurations{{URL: os.Args[1]}}
+	config.AddDefaultHeader("Authorization", "Bearer "+os.Getenv("PBFT_GATEWAY_TOKEN"))
 	desk, ctx, empty := api.NewAPIClient(config).DefaultAPI, context.Background(), map[string]any{}
 	const amount, units = "12345678901234567890.10", "18446744073709551617"
 	terms := api.TermsInput{

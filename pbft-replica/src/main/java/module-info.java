@@ -51,6 +51,7 @@ module io.pbft.replica {
             io.pbft.cli;
     exports io.pbft.replica.frontend to
             io.pbft.etcd,
+            io.pbft.gateway,
             io.pbft.guest,
             io.pbft.zookeeper;
     exports io.pbft.replica.journal to

@@ -42,7 +42,7 @@ public final class PbftProcess implements AutoCloseable {
     }
 
     public static PbftProcess start(Object... words) throws IOException {
-        return new PbftProcess(new ProcessBuilder(command(words)).start());
+        return new PbftProcess(TestToken.process(command(words)).start());
     }
 
     private static List<String> command(Object... words) throws IOException {
@@ -57,7 +57,7 @@ public final class PbftProcess implements AutoCloseable {
     public static PbftProcess startAfter(String shell, Object... words) throws IOException {
         List<String> command = new ArrayList<>(List.of("/bin/sh", "-c", shell + "; exec \"$@\"", "sh"));
         command.addAll(command(words));
-        return new PbftProcess(new ProcessBuilder(command).start());
+        return new PbftProcess(TestToken.process(command).start());
     }
 
     /** Starts a shell script. This does not need the jar, which exists only when the integration tests run. */

@@ -52,7 +52,7 @@ class RiskGuardsTest {
         "replica --dir D --id 0 --supervised --rejoin, service definition",
         "zookeeper --dir D --listen 0.0.0.0, without authentication",
         "guest forward --dir D cache 6379 --listen 0.0.0.0, without authentication",
-        "observer --data D --genesis D --from D --http 0.0.0.0, without authentication"
+        "observer --data D --genesis D --from D --http 0.0.0.0, without TLS"
     })
     void riskStopsTheCommandBeforeAnyChange(String line, String warning) {
         CommandRun run = run(line);

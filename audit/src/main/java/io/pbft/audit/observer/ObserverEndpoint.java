@@ -16,6 +16,7 @@ import io.pbft.replica.ledger.proof.LedgerProver;
 import io.pbft.replica.ledger.proof.ProofException;
 import io.pbft.replica.ledger.proof.ProofFile;
 import io.pbft.replica.server.admin.AdminEndpoint;
+import io.pbft.replica.server.admin.BearerToken;
 import io.pbft.replica.server.admin.RequestThreads;
 import java.io.IOException;
 import java.io.InputStream;
@@ -40,7 +41,7 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Serves an observer's page, files and proofs over HTTP, without authentication. {@code docs/reference/ledger.md} lists
+ * Serves an observer's page, files and proofs over HTTP, to callers with its token. {@code docs/reference/ledger.md} lists
  * the routes. Request threads never use a file that the observer has open, because aborting a request interrupts its
  * thread, which would close that channel. Thread-safe.
  */
@@ -61,6 +62,7 @@ public final class ObserverEndpoint implements AutoCloseable {
     public static final int LARGE_LOOKUPS_MAX = 32;
 
     private static final Pattern RANGE = Pattern.compile("bytes=([0-9]{1,18})-([0-9]{0,18})");
+    private static final String HEALTH = "health/live";
     private static final String BINARY = "application/octet-stream";
     private static final String POLICY = "default-src 'none'; script-src 'self'; style-src 'self'; connect-src 'self';"
             + " base-uri 'none'; form-action 'none'; frame-ancestors 'none'";
@@ -99,6 +101,8 @@ public final class ObserverEndpoint implements AutoCloseable {
         }
     }
 
+    private final InetSocketAddress address;
+    private final BearerToken token;
     private final Observer observer;
     private final LedgerFiles files;
     private final Lookups lookups;
@@ -108,7 +112,10 @@ public final class ObserverEndpoint implements AutoCloseable {
             DISK_THREADS, DISK_THREADS, 0, TimeUnit.SECONDS, new ArrayBlockingQueue<>(4 * CONCURRENT_REQUESTS_MAX));
     private final Semaphore largeLookups = new Semaphore(LARGE_LOOKUPS_MAX);
 
-    public ObserverEndpoint(InetSocketAddress address, Observer observer, LedgerFiles files) throws IOException {
+    public ObserverEndpoint(InetSocketAddress address, BearerToken token, Observer observer, LedgerFiles files)
+            throws IOException {
+        this.address = address;
+        this.token = token;
         this.observer = observer;
         this.files = files;
         this.lookups = new Lookups(observer, this::read);
@@ -154,12 +161,11 @@ public final class ObserverEndpoint implements AutoCloseable {
     }
 
     private void route(HttpExchange exchange) throws IOException, InterruptedException {
-        String host = String.valueOf(exchange.getRequestHeaders().getFirst("Host"));
-        if (server.getAddress().getAddress().isLoopbackAddress() && !AdminEndpoint.isLoopbackHost(host)) {
-            throw new RequestException(403, "the Host header must be 127.0.0.1, localhost or [::1]");
-        }
         String path = exchange.getRequestURI().getRawPath();
         String name = path.equals("/") ? "page.html" : path.substring(1);
+        if (!name.equals(HEALTH)) {
+            checkCaller(exchange, name);
+        }
         List<String> methods =
                 name.equals("receipt") || name.equals("proof/inclusion") ? List.of("POST") : List.of("GET", "HEAD");
         if (!methods.contains(exchange.getRequestMethod())) {
@@ -172,6 +178,8 @@ public final class ObserverEndpoint implements AutoCloseable {
             try (InputStream in = Objects.requireNonNull(ObserverEndpoint.class.getResourceAsStream(name))) {
                 send(exchange, 200, PAGE_TYPES.get(name) + "; charset=utf-8", in.readAllBytes());
             }
+        } else if (name.equals(HEALTH)) {
+            send(exchange, 200, "text/plain; charset=utf-8", "live\n".getBytes(StandardCharsets.UTF_8));
         } else if (name.equals("status")) {
             sendJson(exchange, observer.status());
         } else if (name.equals("metrics")) {
@@ -179,6 +187,19 @@ public final class ObserverEndpoint implements AutoCloseable {
             send(exchange, 200, "text/plain; version=0.0.4; charset=utf-8", metrics);
         } else {
             lookUp(exchange, name);
+        }
+    }
+
+    private void checkCaller(HttpExchange exchange, String name) {
+        if (AdminEndpoint.hasForeignHost(exchange, address)) {
+            throw new RequestException(403, AdminEndpoint.FOREIGN_HOST);
+        }
+        // The page's own files contain no data, and a browser cannot send a token when it opens a link.
+        if (!PAGE_TYPES.containsKey(name)
+                && !token.isIn(exchange.getRequestHeaders().getFirst("Authorization"))) {
+            exchange.getResponseHeaders().set("WWW-Authenticate", "Bearer");
+            throw new RequestException(
+                    401, "send Authorization: Bearer TOKEN, by default with the observer's file DATA/token");
         }
     }
 

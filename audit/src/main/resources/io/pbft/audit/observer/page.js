@@ -14,8 +14,23 @@ function table(rows) {
   return list;
 }
 
+/** Moves the token from the link into this tab's storage. A cookie would also reach the other ports of the host. */
+function takeToken() {
+  const token = new URLSearchParams(location.hash.slice(1)).get('token');
+  if (token) {
+    sessionStorage.setItem('token', token);
+    history.replaceState(null, '', location.pathname);
+  }
+}
+
 async function request(path, options) {
-  const response = await fetch(path, options);
+  // A proxy may add the token itself, and need the header for its own login.
+  const token = sessionStorage.getItem('token');
+  const response = await fetch(path, {...options, headers: token ? {Authorization: 'Bearer ' + token} : {}});
+  if (response.status === 401) {
+    throw new Error('The token is missing or wrong. Append #token=TOKEN to the address of this page.'
+      + " By default, the token is in the file 'token' of the observer's data directory.");
+  }
   if (!response.ok) throw new Error(await response.text());
   return response;
 }
@@ -56,12 +71,27 @@ async function refresh() {
       ...Array.from(failures, failure => 'Cannot copy from ' + failure),
     ].filter(Boolean).map(printable).join('\n')));
   } catch (error) {
-    byId('problems').textContent = 'The observer does not respond: ' + error.message;
+    byId('problems').textContent = 'Cannot read the status. ' + error.message;
   }
   setTimeout(refresh, 2000);
 }
 
 const describeError = error => [element('p', printable(error.message.trim()), {className: 'problem'})];
+
+/** Makes a link download its target with the token, which the browser would not send by itself. */
+function withToken(link) {
+  link.onclick = async event => {
+    event.preventDefault();
+    try {
+      const href = URL.createObjectURL(await (await request(link.href)).blob());
+      element('a', '', {href, download: link.download}).click();
+      URL.revokeObjectURL(href);
+    } catch (error) {
+      link.after(...describeError(error));
+    }
+  };
+  return link;
+}
 
 /** Shows the result of a form's latest lookup, and drops the results of earlier ones. */
 function onLookup(name, lookUp) {
@@ -118,7 +148,7 @@ onLookup('key', async () => {
       'Sequence number': found.headSeq, 'Value': found.valueText,
       'Present in': found.presentIn.map(service => service || 'the unnamed service').join(', ') || undefined,
     }),
-    element('a', 'Download a proof for the latest head', {href: 'proof/key?' + query, download: 'key.proof'}),
+    withToken(element('a', 'Download a proof for the latest head', {href: 'proof/key?' + query, download: 'key.proof'})),
     element('h3', 'Changes, newest first'),
     element('p', 'The proof does not cover this list.'),
     ...await changesOf(query).catch(describeError),
@@ -142,4 +172,7 @@ onLookup('receipt', async () => {
   ];
 });
 
+withToken(byId('download-head'));
+addEventListener('hashchange', takeToken);
+takeToken();
 refresh();

@@ -10,6 +10,7 @@ import io.pbft.replica.ledger.files.MemoryLedgerFiles;
 import io.pbft.replica.ledger.proof.ProofFile;
 import io.pbft.replica.ledger.replay.LedgerReplay;
 import io.pbft.replica.server.NewCluster;
+import io.pbft.replica.server.admin.BearerToken;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.net.InetAddress;
@@ -29,6 +30,7 @@ import org.junit.jupiter.api.io.TempDir;
 
 /** The observer has an empty copy, so a lookup that is served ends with 400 for its invalid input. */
 class ObserverEndpointTest {
+    private static final String CALLER = "Host: 127.0.0.1\r\nAuthorization: Bearer secret";
     private static final int LARGE_BYTES = ObserverEndpoint.CHUNK_BYTES + 2;
 
     private final List<Socket> sockets = new ArrayList<>();
@@ -43,7 +45,8 @@ class ObserverEndpointTest {
         LedgerReplay replay =
                 new LedgerReplay(copy.source(), genesis, new Ed25519(), new KvStateMachine(), dir.resolve("replay"));
         observer = new Observer(genesis, dir, copy, replay, List.of(), Optional.empty());
-        endpoint = new ObserverEndpoint(new InetSocketAddress(InetAddress.getLoopbackAddress(), 0), observer, files);
+        endpoint = new ObserverEndpoint(
+                new InetSocketAddress(InetAddress.getLoopbackAddress(), 0), new BearerToken("secret"), observer, files);
     }
 
     @AfterEach
@@ -59,7 +62,7 @@ class ObserverEndpointTest {
     private Socket startUpload(int bytes) throws IOException {
         Socket socket = new Socket(InetAddress.getLoopbackAddress(), endpoint.port());
         sockets.add(socket);
-        String request = "POST /receipt HTTP/1.1\r\nHost: 127.0.0.1\r\nContent-Length: " + bytes + "\r\n\r\n";
+        String request = "POST /receipt HTTP/1.1\r\n" + CALLER + "\r\nContent-Length: " + bytes + "\r\n\r\n";
         socket.getOutputStream().write((request + "x".repeat(bytes - 1)).getBytes(StandardCharsets.UTF_8));
         return socket;
     }
@@ -77,11 +80,33 @@ class ObserverEndpointTest {
         }
     }
 
+    private String status(String request, String headers) throws IOException {
+        try (Socket socket = new Socket(InetAddress.getLoopbackAddress(), endpoint.port())) {
+            socket.getOutputStream()
+                    .write((request + " HTTP/1.1\r\n" + headers + "\r\n\r\n").getBytes(StandardCharsets.UTF_8));
+            return new String(socket.getInputStream().readNBytes(12), StandardCharsets.UTF_8).substring(9);
+        }
+    }
+
+    @Test
+    void onlyThePageAndTheHealthCheckNeedNoToken() throws IOException {
+        for (String path :
+                List.of("/head", "/genesis.json", "/status", "/metrics", "/key?hex=00", "/history", "/receipt")) {
+            assertThat(status("GET " + path, "Host: localhost")).as(path).isEqualTo("401");
+            assertThat(status("HEAD " + path, CALLER + "s")).as(path).isEqualTo("401");
+        }
+        assertThat(status("GET /status", CALLER)).isEqualTo("200");
+        assertThat(status("GET /token", CALLER)).isEqualTo("404");
+        assertThat(status("GET /", "Host: localhost")).isEqualTo("200");
+        assertThat(status("GET /", "Host: 127.0.0.1.rebound.example")).isEqualTo("403");
+        assertThat(status("GET /health/live", "Host: balancer.example")).isEqualTo("200");
+    }
+
     @Test
     void refusalOfALargeBodyArrivesAndKeepsTheConnection() throws IOException {
         int bytes = 2 * ProofFile.CONTENT_BYTES_MAX;
         Socket socket = startUpload(bytes);
-        String next = "xPOST /status HTTP/1.1\r\nHost: 127.0.0.1\r\nConnection: close\r\nContent-Length: " + bytes
+        String next = "xPOST /status HTTP/1.1\r\n" + CALLER + "\r\nConnection: close\r\nContent-Length: " + bytes
                 + "\r\n\r\n";
         socket.getOutputStream().write((next + "x".repeat(bytes)).getBytes(StandardCharsets.UTF_8));
         assertThat(new String(socket.getInputStream().readAllBytes(), StandardCharsets.UTF_8))

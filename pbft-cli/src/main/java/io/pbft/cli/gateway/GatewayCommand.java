@@ -5,25 +5,22 @@ import io.pbft.checkpoint.io.DirectoryLock;
 import io.pbft.cli.cluster.ClientIdentityOptions;
 import io.pbft.cli.kv.ClientOptions;
 import io.pbft.cli.support.HostPort;
-import io.pbft.cli.support.InputFile;
+import io.pbft.cli.support.ServerToken;
 import io.pbft.cli.support.ShutdownSignal;
 import io.pbft.client.ClientConfig;
 import io.pbft.client.PbftClient;
-import io.pbft.crypto.Bytes;
-import io.pbft.crypto.Digest;
 import io.pbft.crypto.NativeProvider;
 import io.pbft.crypto.io.DurableFiles;
-import io.pbft.crypto.io.TextFiles;
 import io.pbft.etcd.server.ServerTls;
 import io.pbft.gateway.Access;
 import io.pbft.gateway.Gateway;
 import io.pbft.gateway.KeyInheritance;
 import io.pbft.protocol.wire.Addresses;
+import io.pbft.replica.server.admin.BearerToken;
 import io.pbft.support.CliException;
 import io.pbft.support.Exit;
 import io.pbft.support.text.Phrases;
 import java.io.IOException;
-import java.io.InputStream;
 import java.math.BigDecimal;
 import java.net.InetSocketAddress;
 import java.nio.file.Files;
@@ -48,8 +45,9 @@ import picocli.CommandLine.Option;
         name = "gateway",
         description = {
             "Offer the operations, queries and events of all services over HTTP.",
-            "Every caller acts with this client's key and trusts the gateway, so each organization runs its own."
-                    + " A retry with the same Idempotency-Key header executes once, even after a restart."
+            "Every caller must send the token, acts with this client's key and trusts the gateway, so each"
+                    + " organization runs its own. A retry with the same Idempotency-Key header executes once, even"
+                    + " after a restart."
         },
         footer = {
             "Examples:",
@@ -60,7 +58,6 @@ import picocli.CommandLine.Option;
 public final class GatewayCommand implements Callable<Integer> {
     private static final Logger LOG = LoggerFactory.getLogger(GatewayCommand.class);
     private static final int DEFAULT_PORT = 8_700;
-    private static final int TOKEN_FILE_BYTES_MAX = 4_096;
     private static final Duration TRANSFER_TIMEOUT = Duration.ofSeconds(30);
 
     @Mixin
@@ -70,8 +67,7 @@ public final class GatewayCommand implements Callable<Integer> {
             names = "--listen",
             paramLabel = "HOST:PORT",
             defaultValue = "127.0.0.1:8700",
-            description = "Listen on this address (${DEFAULT-VALUE}). An address other than loopback requires TLS"
-                    + " and a token.")
+            description = "Listen on this address (${DEFAULT-VALUE}). An address other than loopback requires TLS.")
     private String listen;
 
     @Option(names = "--cert-file", paramLabel = "FILE", description = "Serve TLS with this PEM certificate.")
@@ -83,7 +79,8 @@ public final class GatewayCommand implements Callable<Integer> {
     @Option(
             names = "--token-file",
             paramLabel = "FILE",
-            description = "Require the bearer token in FILE (default: the variable PBFT_GATEWAY_TOKEN, if it is set).")
+            description = "Require the bearer token in FILE (default: the variable PBFT_GATEWAY_TOKEN, or else the file"
+                    + " token in the --data directory, which the first start generates).")
     private Optional<Path> tokenFile = Optional.empty();
 
     @Option(
@@ -125,7 +122,8 @@ public final class GatewayCommand implements Callable<Integer> {
     @SuppressWarnings("try")
     public Integer call() throws Exception {
         NativeProvider.register();
-        Access access = access();
+        Optional<ServerToken> given = ServerToken.given(tokenFile, "PBFT_GATEWAY_TOKEN");
+        Optional<SSLContext> tls = tls();
         Duration timeout = ClientOptions.toTimeout(timeoutSeconds);
         ClientConfig config = identity.config().withDeadline(timeout);
         Path clientDirectory = identity.clusterDirectory().clientDirectory(config.clientId());
@@ -143,6 +141,9 @@ public final class GatewayCommand implements Callable<Integer> {
                                 && !(Files.exists(standard) && Files.isSameFile(standard, settings.data()))
                         ? lock(standard)
                         : null) {
+            ServerToken token = given.orElseGet(() -> ServerToken.storedIn(settings.data()));
+            Access access = access(tls, token);
+            LOG.info("Callers must send {}", token);
             CompletableFuture<Integer> end = new CompletableFuture<>();
             return ShutdownSignal.runWithStopHook(
                     () -> serve(config, access, settings, end), () -> end.complete(Exit.OK));
@@ -199,7 +200,7 @@ public final class GatewayCommand implements Callable<Integer> {
         return Duration.parse((keyRetention.endsWith("d") ? "P" : "PT") + keyRetention.toUpperCase(Locale.ROOT));
     }
 
-    private Access access() {
+    private Access access(Optional<SSLContext> tls, ServerToken token) {
         for (String host : allowedHosts) {
             if (!host.matches("[\\w.-]+|\\[[\\p{XDigit}:.]+]")) {
                 throw CliException.usage(
@@ -209,7 +210,10 @@ public final class GatewayCommand implements Callable<Integer> {
         InetSocketAddress typed = HostPort.parse("--listen", listen, DEFAULT_PORT);
         try {
             return new Access(
-                    new InetSocketAddress(typed.getHostString(), typed.getPort()), tls(), token(), allowedHosts);
+                    new InetSocketAddress(typed.getHostString(), typed.getPort()),
+                    tls,
+                    new BearerToken(token.text()),
+                    allowedHosts);
         } catch (IllegalArgumentException e) {
             throw CliException.usage("--listen: " + e.getMessage(), e);
         }
@@ -225,30 +229,6 @@ public final class GatewayCommand implements Callable<Integer> {
                     : Optional.empty();
         } catch (IOException e) {
             throw CliException.usage(String.valueOf(e.getMessage()), e);
-        }
-    }
-
-    private Optional<Digest> token() {
-        Optional<String> token = tokenFile
-                .map(file -> readToken(new InputFile(file)))
-                .or(() -> Optional.ofNullable(System.getenv("PBFT_GATEWAY_TOKEN")))
-                .map(String::strip);
-        if (token.isPresent() && !token.get().matches("[!-~]{16,1024}")) {
-            throw CliException.usage(tokenFile.map(Path::toString).orElse("PBFT_GATEWAY_TOKEN")
-                    + ": expected a token of 16 to 1024 ASCII characters without spaces. Create one with:"
-                    + " openssl rand -hex 32");
-        }
-        return token.map(text -> Digest.of(Bytes.utf8(text)));
-    }
-
-    private static String readToken(InputFile file) {
-        if (!file.path().toString().equals("-") && !Files.exists(file.path())) {
-            throw CliException.usage("--token-file: there is no such file. Pass the name of a file, not the token");
-        }
-        try (InputStream in = file.open()) {
-            return TextFiles.decode(in.readNBytes(TOKEN_FILE_BYTES_MAX));
-        } catch (IOException e) {
-            throw file.readError(e);
         }
     }
 }

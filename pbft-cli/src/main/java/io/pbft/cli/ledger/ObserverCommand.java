@@ -6,6 +6,7 @@ import io.pbft.audit.observer.ObserverEndpoint;
 import io.pbft.audit.observer.VoterSources;
 import io.pbft.cli.support.HostPort;
 import io.pbft.cli.support.RiskOptions;
+import io.pbft.cli.support.ServerToken;
 import io.pbft.cli.support.ShutdownSignal;
 import io.pbft.crypto.Bytes;
 import io.pbft.crypto.Ed25519;
@@ -17,11 +18,16 @@ import io.pbft.protocol.wire.Addresses;
 import io.pbft.replica.ledger.LedgerReader;
 import io.pbft.replica.ledger.LedgerSource;
 import io.pbft.replica.ledger.files.LedgerFiles;
+import io.pbft.replica.server.admin.BearerToken;
 import io.pbft.support.CliException;
 import io.pbft.support.Exit;
+import io.pbft.support.text.TerminalText;
 import java.io.IOException;
+import java.net.InetAddress;
 import java.net.InetSocketAddress;
+import java.net.URLEncoder;
 import java.nio.channels.UnresolvedAddressException;
+import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.Optional;
@@ -31,7 +37,9 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
+import picocli.CommandLine.Model.CommandSpec;
 import picocli.CommandLine.Option;
+import picocli.CommandLine.Spec;
 
 /** {@code pbft observer}: follows a cluster until it is stopped. */
 @Command(
@@ -39,7 +47,7 @@ import picocli.CommandLine.Option;
         description = {
             "Follow a cluster without voting, keep its ledger, and serve reads and proofs.",
             "The observer copies from the replicas with --client, from other observers with --from, or from both."
-                    + " Its HTTP server has no authentication and reveals every operation."
+                    + " Its HTTP server reveals every operation to callers with its token."
         },
         footer = {
             "Examples:",
@@ -51,6 +59,9 @@ import picocli.CommandLine.Option;
 public final class ObserverCommand implements Callable<Integer> {
     private static final Logger LOG = LoggerFactory.getLogger(ObserverCommand.class);
     private static final int DEFAULT_PORT = 8080;
+
+    @Spec
+    private CommandSpec spec;
 
     @Option(
             names = "--data",
@@ -90,6 +101,14 @@ public final class ObserverCommand implements Callable<Integer> {
             description = "Serve the page, the files and the proofs at this address (default: 127.0.0.1:8080).")
     private String http = "127.0.0.1:" + DEFAULT_PORT;
 
+    @Option(
+            names = "--token-file",
+            paramLabel = "FILE",
+            description =
+                    "Require the bearer token in FILE (default: the variable PBFT_OBSERVER_TOKEN, or else the file"
+                            + " token in the --data directory, which the first start generates).")
+    private Optional<Path> tokenFile = Optional.empty();
+
     @Mixin
     private ReplayOptions replayOptions;
 
@@ -109,7 +128,11 @@ public final class ObserverCommand implements Callable<Integer> {
         // The JDK's server writes headers and body separately, which would delay each small response by 40 ms.
         System.setProperty("sun.net.httpserver.nodelay", "true");
         InetSocketAddress address = HostPort.parse("--http", http, DEFAULT_PORT);
-        risks.confirmListening(address, "read every operation");
+        InetAddress host = new InetSocketAddress(address.getHostString(), 0).getAddress();
+        if (host != null && !host.isLoopbackAddress()) {
+            risks.confirmStart("The observer serves " + Addresses.format(address) + " without TLS, so the network can"
+                    + " read its token and every operation. Listen on 127.0.0.1, behind a proxy with TLS.");
+        }
         ClusterConfig genesis = ClusterConfig.read(genesisFile, new Ed25519());
         ClusterConfig peers =
                 configFile.map(file -> ClusterConfig.read(file, new Ed25519())).orElse(genesis);
@@ -118,24 +141,25 @@ public final class ObserverCommand implements Callable<Integer> {
         }
         predecessor.check(genesis).lines().forEach(LOG::info);
         Optional<Bytes> privateKey = keyFile.map(KeyFiles::readPrivate);
+        Optional<ServerToken> given = ServerToken.given(tokenFile, "PBFT_OBSERVER_TOKEN");
         List<LedgerSource> otherCopies =
                 locations.stream().map(LedgerOptions::open).toList();
         return new ObserverDirectory(data, genesis, replayOptions::open)
                 .run(
                         otherCopies,
                         () -> privateKey.map(key -> new VoterSources(peers, client.orElseThrow(), key)),
-                        (observer, files) -> serve(observer, address, files));
+                        (observer, files) -> serve(observer, address, given, files));
     }
 
-    private static int serve(Observer observer, InetSocketAddress address, LedgerFiles files) throws Exception {
+    private int serve(Observer observer, InetSocketAddress address, Optional<ServerToken> given, LedgerFiles files)
+            throws Exception {
+        ServerToken token = given.orElseGet(() -> ServerToken.storedIn(data));
         CompletableFuture<Void> ended = observer.start();
         return ShutdownSignal.runWithStopHook(
                 () -> {
                     try (observer;
-                            ObserverEndpoint endpoint = listen(address, observer, files)) {
-                        LOG.info(
-                                "The observer serves on http://{}",
-                                Addresses.format(address.getHostString(), endpoint.port()));
+                            ObserverEndpoint endpoint = listen(address, token, observer, files)) {
+                        announce(Addresses.format(address.getHostString(), endpoint.port()), token);
                         LedgerReader.await(ended);
                         return Exit.OK;
                     }
@@ -143,10 +167,25 @@ public final class ObserverCommand implements Callable<Integer> {
                 () -> ended.complete(null));
     }
 
-    private static ObserverEndpoint listen(InetSocketAddress address, Observer observer, LedgerFiles files) {
+    /** The link contains the token, so it must not reach a log. A browser sends the fragment of a URL to no server. */
+    private void announce(String address, ServerToken token) {
+        LOG.info("Callers must send {}", token);
+        LOG.info("The observer serves on http://{}", address);
+        if (TerminalText.isTerminal()) {
+            String encoded = URLEncoder.encode(token.text(), StandardCharsets.UTF_8);
+            spec.commandLine().getOut().println("Open http://" + address + "/#token=" + encoded);
+            spec.commandLine().getOut().flush();
+        }
+    }
+
+    private static ObserverEndpoint listen(
+            InetSocketAddress address, ServerToken token, Observer observer, LedgerFiles files) {
         try {
             return new ObserverEndpoint(
-                    new InetSocketAddress(address.getHostString(), address.getPort()), observer, files);
+                    new InetSocketAddress(address.getHostString(), address.getPort()),
+                    new BearerToken(token.text()),
+                    observer,
+                    files);
         } catch (IOException | UnresolvedAddressException e) {
             throw CliException.usage(
                     "--http: cannot listen on " + Addresses.format(address) + ": " + e.getMessage()

@@ -6,6 +6,7 @@ import static org.assertj.core.api.Assumptions.assumeThat;
 
 import io.pbft.cli.Eventually;
 import io.pbft.cli.PbftProcess;
+import io.pbft.cli.TestToken;
 import io.pbft.replica.server.net.FreePorts;
 import java.io.IOException;
 import java.net.http.HttpResponse;
@@ -61,7 +62,8 @@ class GatewayClientsIT {
     @Test
     void nodeEventSourceReceivesTheEventThatWasEmittedDuringItsReconnection() throws Exception {
         assumeThat(shell("node -e 'require(\"eventsource\")'").exit()).isZero();
-        try (PbftProcess reader = PbftProcess.shell("exec node " + SCRIPTS + "reader.cjs " + PORT)) {
+        try (PbftProcess reader =
+                PbftProcess.shell("exec node " + SCRIPTS + "reader.cjs " + PORT + " " + TestToken.TEXT)) {
             reader.awaitErr("open 1"::equals);
             gateway.close();
             run("call", "--dir", cluster.shop, "--service", "echo", "[\"missed\"]");
@@ -75,7 +77,7 @@ class GatewayClientsIT {
     @Test
     void nodeSendsAndReceivesNumbersWithAllTheirDigits() throws Exception {
         assumeThat(shell("node -e fetch").exit()).isZero();
-        PbftProcess.Result result = shell("node " + SCRIPTS + "numbers.cjs " + PORT);
+        PbftProcess.Result result = shell("node " + SCRIPTS + "numbers.cjs " + PORT + " " + TestToken.TEXT);
         assertThat(result.out()).as(result.err()).isEqualTo("9223372036854775808 0.10000000000000000001\n");
     }
 
@@ -83,7 +85,8 @@ class GatewayClientsIT {
     @ValueSource(strings = {"http.client", "requests"})
     void pythonReceivesEachRefusalAndItsNextRequestSucceeds(String library) throws Exception {
         assumeThat(shell("/usr/bin/python3 -c 'import " + library + "'").exit()).isZero();
-        PbftProcess.Result result = shell("/usr/bin/python3 " + SCRIPTS + "refusals.py " + library + " " + PORT);
+        PbftProcess.Result result =
+                shell("/usr/bin/python3 " + SCRIPTS + "refusals.py " + library + " " + PORT + " " + TestToken.TEXT);
         assertThat(result.out().lines())
                 .as(result.err())
                 .containsExactly("413 200", "413 200", "415 200", "415 200", "400 200", "405 200", "404 200");
@@ -126,7 +129,7 @@ class GatewayClientsIT {
                             ShopCluster.request(PROXY_PORT, "echo/events"), HttpResponse.BodyHandlers.ofLines())
                     .get();
             try (Stream<String> lines = events.body()) {
-                String post = "-H 'Content-Type: application/json' -d '[17]' -H 'Host: ";
+                String post = "-H '" + TestToken.HEADER + "' -H 'Content-Type: application/json' -d '[17]' -H 'Host: ";
                 assertThat(curl("/v1/services/echo/operations", post + "shop.example'"))
                         .as(nginx.err())
                         .endsWith(" 200");

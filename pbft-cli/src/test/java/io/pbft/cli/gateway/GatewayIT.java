@@ -6,6 +6,7 @@ import static org.assertj.core.api.Assumptions.assumeThat;
 import io.pbft.cli.CommandRun;
 import io.pbft.cli.Eventually;
 import io.pbft.cli.PbftProcess;
+import io.pbft.cli.TestToken;
 import io.pbft.replica.server.net.FreePorts;
 import java.io.IOException;
 import java.net.InetAddress;
@@ -38,7 +39,7 @@ import org.junit.jupiter.api.io.TempDir;
 @Tag("slow")
 @Timeout(PbftProcess.TIMEOUT_SECONDS)
 class GatewayIT {
-    private static final String TOKEN = "0123456789abcdef";
+    private static final String TOKEN = "the-file-takes-precedence";
     private static ShopCluster cluster;
 
     private final int port = FreePorts.reserveOn("127.0.0.1", 1).get(0);
@@ -142,7 +143,8 @@ class GatewayIT {
         try (PbftProcess gateway = start("ulimit -n 400")) {
             for (int i = 0; i < connectionsMax + 10; i++) {
                 try (Socket socket = new Socket(InetAddress.getLoopbackAddress(), port)) {
-                    String head = "POST / HTTP/1.1\r\nHost: localhost\r\nContent-Length: 9\r\n\r\n";
+                    String head = "POST / HTTP/1.1\r\nHost: localhost\r\n" + TestToken.HEADER
+                            + "\r\nContent-Length: 9\r\n\r\n";
                     socket.getOutputStream().write(head.getBytes(StandardCharsets.US_ASCII));
                     assertThat(socket.getInputStream().read()).as(gateway.err()).isEqualTo('H');
                 }
@@ -165,7 +167,7 @@ class GatewayIT {
     }
 
     private String get(String path) {
-        HttpRequest.Builder request = HttpRequest.newBuilder(URI.create("http://127.0.0.1:" + port + path));
+        HttpRequest.Builder request = TestToken.request(URI.create("http://127.0.0.1:" + port + path));
         return ShopCluster.send(request, HttpResponse.BodyHandlers.ofString())
                 .join()
                 .body();
@@ -174,8 +176,9 @@ class GatewayIT {
     @Test
     void slowUploadsDoNotExhaustTheHeap(@TempDir Path data) throws Exception {
         int size = 262_000;
-        byte[] incomplete = ("POST /v1/operations HTTP/1.1\r\nHost: localhost\r\nContent-Type: application/json\r\n"
-                        + "Content-Length: " + size + "\r\n\r\n" + "]".repeat(size - 1))
+        byte[] incomplete = ("POST /v1/operations HTTP/1.1\r\nHost: localhost\r\n" + TestToken.HEADER
+                        + "\r\nContent-Type: application/json\r\n" + "Content-Length: " + size + "\r\n\r\n"
+                        + "]".repeat(size - 1))
                 .getBytes(StandardCharsets.US_ASCII);
         Pattern mostAreRefused = Pattern.compile("status=\"429\"} [4-6][0-9][0-9]");
         List<Socket> callers = new ArrayList<>();
@@ -207,7 +210,8 @@ class GatewayIT {
     @Test
     void simultaneousLargeResponsesDoNotExhaustTheHeap(@TempDir Path data) throws Exception {
         // JSON needs six bytes for each of these control characters.
-        byte[] request = ("POST /v1/services/echo/operations HTTP/1.1\r\nHost: localhost\r\nIdempotency-Key: large\r\n"
+        byte[] request = ("POST /v1/services/echo/operations HTTP/1.1\r\nHost: localhost\r\n" + TestToken.HEADER
+                        + "\r\nIdempotency-Key: large\r\n"
                         + "Content-Type: application/octet-stream\r\nContent-Length: 50000\r\n\r\n"
                         + "\1".repeat(50_000))
                 .getBytes(StandardCharsets.US_ASCII);
@@ -248,8 +252,9 @@ class GatewayIT {
             int before = threads.toFile().list().length;
             cluster.gate = new CompletableFuture<>();
             for (int i = 0; i < 10_000; i++) {
-                String request = "POST /v1/services/count/operations HTTP/1.1\r\nHost: localhost\r\nIdempotency-Key: "
-                        + i + "\r\nContent-Type: application/json\r\nContent-Length: 4\r\n\r\ntrue";
+                String request = "POST /v1/services/count/operations HTTP/1.1\r\nHost: localhost\r\n" + TestToken.HEADER
+                        + "\r\nIdempotency-Key: " + i
+                        + "\r\nContent-Type: application/json\r\nContent-Length: 4\r\n\r\ntrue";
                 callers.add(new Socket(InetAddress.getLoopbackAddress(), port));
                 callers.get(i).getOutputStream().write(request.getBytes(StandardCharsets.US_ASCII));
             }

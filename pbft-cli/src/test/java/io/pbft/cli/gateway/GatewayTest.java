@@ -10,12 +10,12 @@ import com.fasterxml.jackson.databind.JsonNode;
 import io.pbft.cli.ClusterFixture;
 import io.pbft.cli.CommandRun;
 import io.pbft.cli.Eventually;
+import io.pbft.cli.TestToken;
 import io.pbft.client.ClientConfig;
 import io.pbft.client.OperationLog;
 import io.pbft.client.PbftClient;
 import io.pbft.client.Reply;
 import io.pbft.crypto.Bytes;
-import io.pbft.crypto.Digest;
 import io.pbft.gateway.Access;
 import io.pbft.gateway.Answer;
 import io.pbft.gateway.Gateway;
@@ -76,6 +76,7 @@ class GatewayTest {
     private static final Duration IMPATIENT = Duration.ofMillis(300);
     private static final InetSocketAddress LOOPBACK = new InetSocketAddress(InetAddress.getLoopbackAddress(), 0);
     private static final String KEY = "Idempotency-Key";
+    private static final String LOCAL_CALLER = "Host: localhost\r\n" + TestToken.HEADER;
     private static final String BINARY = "application/octet-stream";
     private static final KeyInheritance FIRST_CLUSTER = new KeyInheritance(Optional.empty(), Optional.empty());
     private static ShopCluster cluster;
@@ -104,11 +105,11 @@ class GatewayTest {
         }
     }
 
-    private void start(ClientConfig config, Duration requestTimeout, Optional<Digest> token) throws IOException {
+    private void start(ClientConfig config, Duration requestTimeout) throws IOException {
         stop();
         gateway = new Gateway(
                 config,
-                new Access(LOOPBACK, Optional.empty(), token, List.of("shop.example")),
+                new Access(LOOPBACK, Optional.empty(), TestToken.TOKEN, List.of("shop.example")),
                 new Gateway.Settings(
                         cluster.shop.resolve("cluster.json"),
                         data,
@@ -119,7 +120,7 @@ class GatewayTest {
     }
 
     private void start(Duration timeout) throws IOException {
-        start(cluster.client().withDeadline(timeout), PATIENT, Optional.empty());
+        start(cluster.client().withDeadline(timeout), PATIENT);
     }
 
     /** Returns the status, a space and the body. */
@@ -207,7 +208,7 @@ class GatewayTest {
     }
 
     private static String rawPost(String route, String framing, String body) {
-        return "POST /v1/services/" + route + " HTTP/1.1\r\nHost: localhost\r\nContent-Type: " + BINARY + "\r\n"
+        return "POST /v1/services/" + route + " HTTP/1.1\r\n" + LOCAL_CALLER + "\r\nContent-Type: " + BINARY + "\r\n"
                 + framing + "\r\n\r\n" + body;
     }
 
@@ -251,7 +252,7 @@ class GatewayTest {
     @EnumSource
     void clientThatAwaitsTheContinueReceivesEveryRefusal(ContinueClient client) throws IOException {
         assumeInstalled(client);
-        start(cluster.client().withDeadline(PATIENT), PATIENT, Optional.of(Digest.of(Bytes.utf8("secret"))));
+        start(cluster.client().withDeadline(PATIENT), PATIENT);
         String post = "POST echo/operations";
         String large = "1".repeat(2_000_000);
         List<String> failures = new ArrayList<>();
@@ -317,7 +318,7 @@ class GatewayTest {
     private CompletableFuture<String> sendAfterContinue(
             ContinueClient client, String request, List<String> headers, InputStream body) {
         Map<String, String> all =
-                new HashMap<>(Map.of("Content-Type", "application/json", "Authorization", "Bearer secret"));
+                new HashMap<>(Map.of("Content-Type", "application/json", "Authorization", TestToken.BEARER));
         for (int i = 0; i < headers.size(); i += 2) {
             all.put(headers.get(i), headers.get(i + 1));
         }
@@ -404,13 +405,13 @@ class GatewayTest {
     @CsvSource({"body, disconnect", "body, timeout", "head, disconnect", "pipeline, disconnect", "response, disconnect"
     })
     void stalledConnectionCountsUntilItCloses(String stalled, String end) throws IOException {
-        start(cluster.client(), end.equals("timeout") ? Duration.ofSeconds(1) : PATIENT, Optional.empty());
+        start(cluster.client(), end.equals("timeout") ? Duration.ofSeconds(1) : PATIENT);
         String text = switch (stalled) {
             case "body" -> rawPost("echo/queries", "Content-Length: 200000", "1".repeat(100_000));
             case "head" -> "GET / HTTP/1.1\r\n" + "a:b\r\n".repeat(1_000);
             case "pipeline" ->
                 rawPost("count/operations", "Content-Length: 1", "p") + "GET / HTTP/1.1\r\n\r\n".repeat(400);
-            default -> "GET /v1/services/echo/events HTTP/1.1\r\nHost: localhost\r\n\r\n";
+            default -> "GET /v1/services/echo/events HTTP/1.1\r\n" + LOCAL_CALLER + "\r\n\r\n";
         };
         // A closed gate would also block a replica that has yet to execute the previous case's operation.
         if (stalled.equals("pipeline")) {
@@ -472,7 +473,7 @@ class GatewayTest {
                 rawPost("count/operations", "Content-Length: 3\r\nLarge: " + "x".repeat(100_000), "cut"))) {
             assertThat(exchange(malformed + valid)).startsWith("HTTP/1.1 400").containsOnlyOnce("\"outcome\"");
         }
-        assertThat(get("/v1/events?after=%zz", "Host: localhost")).startsWith("HTTP/1.1 400");
+        assertThat(get("/v1/events?after=%zz", LOCAL_CALLER)).startsWith("HTTP/1.1 400");
         assertThat(exchange(valid)).contains("\"result\":1,");
     }
 
@@ -482,7 +483,7 @@ class GatewayTest {
         Eventually.holds(
                 "the gateway is ready", () -> get("/health/ready", "Host: any").startsWith("HTTP/1.1 200"));
         post("echo/operations", "false", KEY, "a");
-        assertThat(get("/metrics", "Host: localhost"))
+        assertThat(get("/metrics", LOCAL_CALLER))
                 .contains(
                         "pbft_gateway_responses_total{status=\"422\"} 1.0",
                         "pbft_gateway_keys 1.0",
@@ -491,19 +492,19 @@ class GatewayTest {
 
         ClusterFixture.create(stopped, 1);
         data = stopped;
-        start(ClientConfig.fromDirectory(stopped, 0).withDeadline(IMPATIENT), PATIENT, Optional.empty());
+        start(ClientConfig.fromDirectory(stopped, 0).withDeadline(IMPATIENT), PATIENT);
         assertThat(get("/health/ready", "Host: any")).startsWith("HTTP/1.1 503");
         assertThat(get("/health/live", "Host: any")).startsWith("HTTP/1.1 200");
-        assertThat(statusOfStream("Host: localhost")).isEqualTo("503");
+        assertThat(statusOfStream(LOCAL_CALLER)).isEqualTo("503");
         assertReconnectingEventSourceIsToldToRetry();
     }
 
     private void assertReconnectingEventSourceIsToldToRetry() throws IOException {
         String accept = "Accept: text/event-stream";
         String resumed = "Last-Event-ID: 1.0";
-        assertThat(statusOfStream("Host: localhost", accept)).isEqualTo("503");
-        assertThat(statusOfStream("Host: localhost", resumed)).isEqualTo("503");
-        try (Socket socket = open("GET /v1/events", "Host: localhost", "Connection: close", accept, resumed)) {
+        assertThat(statusOfStream(LOCAL_CALLER, accept)).isEqualTo("503");
+        assertThat(statusOfStream(LOCAL_CALLER, resumed)).isEqualTo("503");
+        try (Socket socket = open("GET /v1/events", LOCAL_CALLER, "Connection: close", accept, resumed)) {
             assertThat(new String(socket.getInputStream().readAllBytes(), StandardCharsets.UTF_8))
                     .startsWith("HTTP/1.1 200")
                     .contains("Content-Type: text/event-stream", "\r\n\r\nid: 1.0\nevent: end\ndata: {\"outcome\"")
@@ -515,7 +516,7 @@ class GatewayTest {
     void streamOfAMissingServiceIsRefused() throws IOException {
         start(PATIENT);
         for (String target : List.of("ehco/events", "ehco/events?after=now&prefix=a", "count/events")) {
-            try (Socket socket = open("GET /v1/services/" + target, "Host: localhost")) {
+            try (Socket socket = open("GET /v1/services/" + target, LOCAL_CALLER)) {
                 assertThat(status(socket)).as(target).isEqualTo(target.startsWith("count") ? "200" : "404");
             }
         }
@@ -526,10 +527,10 @@ class GatewayTest {
         Files.copy(cluster.shop.resolve("cluster.json"), dir.resolve("cluster.json"));
         cluster.pass("client add --name narrow --prefix a --public-key " + run("key", "generate", "--dir", dir));
         run("key", "install", "--dir", dir, "client-2");
-        start(ClientConfig.fromDirectory(dir, 2), PATIENT, Optional.empty());
+        start(ClientConfig.fromDirectory(dir, 2), PATIENT);
         List<String> statuses = new ArrayList<>();
         for (String target : List.of("echo/events?prefix=a", "ehco/events?prefix=a", "echo/events", "ehco/events")) {
-            try (Socket socket = open("GET /v1/services/" + target, "Host: localhost")) {
+            try (Socket socket = open("GET /v1/services/" + target, LOCAL_CALLER)) {
                 statuses.add(status(socket));
             }
         }
@@ -545,12 +546,12 @@ class GatewayTest {
             List<Socket> readers = new ArrayList<>();
             try {
                 while (readers.size() < Routes.STREAMS_MAX) {
-                    readers.add(open("GET /v1/services/echo/events?after=" + (seq - 1), "Host: localhost"));
+                    readers.add(open("GET /v1/services/echo/events?after=" + (seq - 1), LOCAL_CALLER));
                 }
                 for (Socket reader : readers) {
                     assertThat(status(reader)).as("round " + round).isEqualTo("200");
                 }
-                assertThat(statusOfStream("Host: localhost")).isEqualTo("503");
+                assertThat(statusOfStream(LOCAL_CALLER)).isEqualTo("503");
                 assertReconnectingEventSourceIsToldToRetry();
             } finally {
                 for (Socket reader : readers) {
@@ -569,7 +570,7 @@ class GatewayTest {
             keys.submit(List.of("\"both\""), counted("102")).join();
             keys.submit(List.of("both"), counted("102")).join();
         }
-        start(cluster.client().withDeadline(PATIENT), PATIENT, Optional.empty());
+        start(cluster.client().withDeadline(PATIENT), PATIENT);
         assertThat(post("count/operations", "102", KEY, "\"both\"")).contains("\"result\":1,");
         assertThat(post("count/operations", "102", KEY, "both")).contains("\"result\":2,");
         String longest = "k".repeat(255);
@@ -605,8 +606,8 @@ class GatewayTest {
 
     @Test
     void webPagesAndCallersWithoutTheTokenAreRefused() throws IOException {
-        start(cluster.client(), PATIENT, Optional.of(Digest.of(Bytes.utf8("secret"))));
-        String token = "Authorization: bearer secret";
+        start(cluster.client(), PATIENT);
+        String token = "Authorization: bearer " + TestToken.TEXT;
         assertThat(statusOfStream("Host: localhost", token)).isEqualTo("410");
         assertThat(statusOfStream("Host: localhost")).isEqualTo("401");
         assertThat(statusOfStream("Host: localhost", token + "s")).isEqualTo("401");
@@ -622,13 +623,19 @@ class GatewayTest {
         assertThat(statusOfStream("Host: localhost", token, "Origin: null")).isEqualTo("403");
         assertThat(statusOfStream("Host: localhost", token, "Sec-Fetch-Site: same-site"))
                 .isEqualTo("403");
-        assertThat(post("count/operations", "\"form\"", "Authorization", "Bearer secret", "Content-Type", "text/plain"))
+        assertThat(post(
+                        "count/operations",
+                        "\"form\"",
+                        "Authorization",
+                        TestToken.BEARER,
+                        "Content-Type",
+                        "text/plain"))
                 .startsWith("415 ");
         assertThat(count("\"form\"")).isEqualTo("0");
 
         InetSocketAddress everywhere = new InetSocketAddress(0);
         assertThatIllegalArgumentException()
-                .isThrownBy(() -> new Access(everywhere, Optional.empty(), Optional.of(Digest.ZERO), List.of()));
+                .isThrownBy(() -> new Access(everywhere, Optional.empty(), TestToken.TOKEN, List.of()));
     }
 
     @Test
@@ -910,7 +917,7 @@ class GatewayTest {
     @Test
     void readerThatFallsBehindIsToldAboutTheGap() throws IOException {
         start(PATIENT);
-        try (Socket paused = open("GET /v1/services/echo/events", "Host: localhost")) {
+        try (Socket paused = open("GET /v1/services/echo/events", LOCAL_CALLER)) {
             assertThat(status(paused)).isEqualTo("200");
             flood();
             Iterator<String> end = new BufferedReader(
@@ -926,13 +933,10 @@ class GatewayTest {
 
     @Test
     void stalledSenderAndStalledReaderAreDisconnected() throws IOException {
-        start(cluster.client(), Duration.ofSeconds(2), Optional.empty());
+        start(cluster.client(), Duration.ofSeconds(2));
         try (Socket sender = open(
-                        "POST /v1/operations",
-                        "Host: localhost",
-                        "Content-Type: application/json",
-                        "Content-Length: 9");
-                Socket reader = open("GET /v1/services/echo/events", "Host: localhost")) {
+                        "POST /v1/operations", LOCAL_CALLER, "Content-Type: application/json", "Content-Length: 9");
+                Socket reader = open("GET /v1/services/echo/events", LOCAL_CALLER)) {
             assertThat(status(reader)).isEqualTo("200");
             flood();
             assertThat(sender.getInputStream().read()).isEqualTo(-1);

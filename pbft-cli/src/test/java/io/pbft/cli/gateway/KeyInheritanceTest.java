@@ -7,6 +7,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import com.fasterxml.jackson.databind.JsonNode;
 import io.pbft.cli.ClusterFixture;
 import io.pbft.cli.Eventually;
+import io.pbft.cli.TestToken;
 import io.pbft.cli.released.ReleasedArchive;
 import io.pbft.client.ClientConfig;
 import io.pbft.client.Receipt;
@@ -84,7 +85,7 @@ class KeyInheritanceTest {
                 new Access(
                         new InetSocketAddress(InetAddress.getLoopbackAddress(), 0),
                         Optional.empty(),
-                        Optional.empty(),
+                        TestToken.TOKEN,
                         List.of()),
                 new Gateway.Settings(directory.resolve("cluster.json"), keys, DAY, choice, DAY));
     }

@@ -6,6 +6,7 @@ import io.pbft.checkpoint.State;
 import io.pbft.checkpoint.StateView;
 import io.pbft.cli.Eventually;
 import io.pbft.cli.Replicas;
+import io.pbft.cli.TestToken;
 import io.pbft.cli.cluster.ClusterDirectory;
 import io.pbft.client.ClientConfig;
 import io.pbft.client.PbftClient;
@@ -212,7 +213,7 @@ final class ShopCluster implements AutoCloseable {
     }
 
     static HttpRequest.Builder request(int port, String path) {
-        return HttpRequest.newBuilder(URI.create("http://127.0.0.1:" + port + "/v1/services/" + path));
+        return TestToken.request(URI.create("http://127.0.0.1:" + port + "/v1/services/" + path));
     }
 
     static <T> CompletableFuture<HttpResponse<T>> send(HttpRequest.Builder request, HttpResponse.BodyHandler<T> body) {

@@ -8,6 +8,7 @@ import com.fasterxml.jackson.databind.ObjectMapper;
 import io.pbft.cli.CommandRun;
 import io.pbft.cli.Main;
 import io.pbft.cli.PbftProcess;
+import io.pbft.cli.TestToken;
 import io.pbft.cli.service.TestJars;
 import io.pbft.gateway.Access;
 import io.pbft.gateway.Gateway;
@@ -45,7 +46,7 @@ class TypedGatewayTest {
         InetSocketAddress loopback = new InetSocketAddress(InetAddress.getLoopbackAddress(), 0);
         gateway = new Gateway(
                 cluster.client(),
-                new Access(loopback, Optional.empty(), Optional.empty(), List.of()),
+                new Access(loopback, Optional.empty(), TestToken.TOKEN, List.of()),
                 new Gateway.Settings(
                         cluster.shop.resolve("cluster.json"),
                         Files.createDirectory(root.resolve("gateway")),
@@ -154,7 +155,7 @@ class TypedGatewayTest {
         PbftProcess.Result result = shell("cd " + dir + " && " + TOOLS
                 + "/swagger-typescript-api generate --silent --path agenda.json --output . --generate-union-enums && "
                 + TOOLS + "/tsc --strict --noPropertyAccessFromIndexSignature --skipLibCheck --target es2022"
-                + " --module commonjs main.ts && node main.js " + gateway.port());
+                + " --module commonjs main.ts && node main.js " + gateway.port() + " " + TestToken.TEXT);
         assertThat(result.out().lines())
                 .as(result.err())
                 .containsExactly(

@@ -8,6 +8,7 @@ import io.pbft.cli.CommandRun;
 import io.pbft.cli.Eventually;
 import io.pbft.cli.PbftProcess;
 import io.pbft.cli.Replicas;
+import io.pbft.cli.TestToken;
 import io.pbft.cli.cluster.ClusterDirectory;
 import io.pbft.cli.cluster.HeadFile;
 import io.pbft.cli.cluster.StatusResult;
@@ -20,6 +21,7 @@ import io.pbft.protocol.ClusterConfig;
 import io.pbft.protocol.kv.KvOperation;
 import io.pbft.replica.ledger.LedgerLayout;
 import io.pbft.replica.ledger.LedgerSource;
+import io.pbft.replica.ledger.location.HttpCredential;
 import io.pbft.replica.ledger.location.LedgerLocation;
 import io.pbft.replica.server.ReplicaFolder;
 import io.pbft.replica.server.ReplicaServer;
@@ -224,7 +226,8 @@ class AuditInTwoSittingsIT {
 
     private void awaitObserver(String name, int port, long seq) {
         awaitHead(temp.resolve(name).resolve("ledger"), seq);
-        LedgerSource observer = LedgerLocation.open("http://127.0.0.1:" + port);
+        LedgerSource observer =
+                LedgerLocation.open("http://127.0.0.1:" + port, url -> () -> new HttpCredential.Bearer(TestToken.TEXT));
         Eventually.holds(
                 "the " + name + " observer has no gaps",
                 () -> Json.parse(observer.read("status", 0, 10_000).join().toUtf8())
@@ -237,7 +240,7 @@ class AuditInTwoSittingsIT {
         Path credentials =
                 Files.writeString(temp.resolve("credentials"), proxy.url() + " basic " + UnreliableProxy.LOGIN + "\n");
         try (PbftProcess process = PbftProcess.startAfter(
-                "export PBFT_LEDGER_CREDENTIALS_FILE='" + credentials + "'",
+                "unset PBFT_LEDGER_CREDENTIALS; export PBFT_LEDGER_CREDENTIALS_FILE='" + credentials + "'",
                 "ledger",
                 "verify",
                 proxy.url(),

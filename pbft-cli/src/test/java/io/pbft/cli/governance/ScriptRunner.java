@@ -6,6 +6,7 @@ import static org.junit.jupiter.api.Assertions.assertAll;
 import io.pbft.cli.CommandRun;
 import io.pbft.cli.Eventually;
 import io.pbft.cli.PbftProcess;
+import io.pbft.cli.TestToken;
 import io.pbft.cli.cluster.ClusterDirectory;
 import io.pbft.cli.governance.ChangedConsortium.LocalFiles;
 import io.pbft.cli.governance.CommandScript.Step;
@@ -91,7 +92,7 @@ final class ScriptRunner implements AutoCloseable {
         int redirect = words.indexOf(">");
         Path output = redirect < 0 ? scratch.resolve("output") : Path.of(words.remove(redirect + 1));
         words.remove(">");
-        CommandRun run = CommandRun.of(words.toArray());
+        CommandRun run = TestToken.run(words.toArray());
         Files.writeString(output, run.out());
         if (words.contains("--json")) {
             run.out()
@@ -185,7 +186,7 @@ final class ScriptRunner implements AutoCloseable {
     }
 
     private String post(String path, String body) throws Exception {
-        HttpRequest request = HttpRequest.newBuilder(URI.create("http://127.0.0.1:" + port + path))
+        HttpRequest request = TestToken.request(URI.create("http://127.0.0.1:" + port + path))
                 .header("Content-Type", body.startsWith("{") ? "application/json" : "application/octet-stream")
                 .POST(HttpRequest.BodyPublishers.ofString(body))
                 .build();

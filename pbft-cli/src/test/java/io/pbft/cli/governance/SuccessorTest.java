@@ -9,6 +9,7 @@ import io.pbft.cli.CommandRun;
 import io.pbft.cli.Eventually;
 import io.pbft.cli.PbftProcess;
 import io.pbft.cli.Replicas;
+import io.pbft.cli.TestToken;
 import io.pbft.cli.cluster.ClusterDirectory;
 import io.pbft.cli.ledger.LedgerOptions;
 import io.pbft.cli.released.ObserverProcess;
@@ -143,7 +144,7 @@ class SuccessorTest {
                     "--predecessor-genesis=" + oldGenesis);
             assertThat(observer.get("/status").path("predecessor").asText()).contains("in era 1");
             Path proof = orgs.newMail();
-            ClusterFixture.run("ledger", "prove", observer.url(), "--key", "birch/0001", "--out", proof);
+            TestToken.pass("ledger", "prove", observer.url(), "--key", "birch/0001", "--out", proof);
             assertThat(CommandRun.of("verify", "--config", genesis, proof).out())
                     .contains("gamma-1");
             orgs.shell(

@@ -2,12 +2,12 @@ package io.pbft.cli.governance;
 
 import com.sun.net.httpserver.HttpExchange;
 import com.sun.net.httpserver.HttpServer;
+import io.pbft.cli.TestToken;
 import java.io.IOException;
 import java.net.InetAddress;
 import java.net.InetSocketAddress;
 import java.net.URI;
 import java.net.http.HttpClient;
-import java.net.http.HttpRequest;
 import java.net.http.HttpResponse;
 import java.nio.charset.StandardCharsets;
 import java.util.Base64;
@@ -54,7 +54,7 @@ final class UnreliableProxy implements AutoCloseable {
             String range = exchange.getRequestHeaders().getFirst("Range");
             boolean fails = reads.add(exchange.getRequestURI() + " " + range) && reads.size() % 2 == 0;
             HttpResponse<byte[]> response = client.sendAsync(
-                            HttpRequest.newBuilder(URI.create(target + exchange.getRequestURI()))
+                            TestToken.request(URI.create(target + exchange.getRequestURI()))
                                     .header("Range", range)
                                     .build(),
                             HttpResponse.BodyHandlers.ofByteArray())

@@ -7,6 +7,7 @@ import io.pbft.cli.CommandRun;
 import io.pbft.cli.Eventually;
 import io.pbft.cli.PbftProcess;
 import io.pbft.cli.Replicas;
+import io.pbft.cli.TestToken;
 import io.pbft.cli.cluster.ClusterDirectory;
 import io.pbft.cli.run.BuiltInServices;
 import io.pbft.client.ClientConfig;
@@ -127,9 +128,9 @@ class FrontEndLedgerIT {
             observer.awaitErr(line -> line.contains("Replayed from"));
             String url = "http://" + address;
 
-            CommandRun forgotten = CommandRun.of("ledger", "prove", url, "--key", "rent", "--out", proof);
+            CommandRun forgotten = TestToken.run("ledger", "prove", url, "--key", "rent", "--out", proof);
             assertThat(forgotten.err()).contains("present in \"etcd\"");
-            run("ledger", "prove", url, "--service", "etcd", "--key", "rent", "--out", proof);
+            TestToken.pass("ledger", "prove", url, "--service", "etcd", "--key", "rent", "--out", proof);
         }
         assertThat(run("verify", "--config", genesis, proof)).contains("of the service etcd is present", "\"800\"");
     }

@@ -7,6 +7,7 @@ import io.pbft.audit.ledger.LedgerCredentials;
 import io.pbft.cli.CommandRun;
 import io.pbft.cli.Eventually;
 import io.pbft.cli.PbftProcess;
+import io.pbft.cli.TestToken;
 import io.pbft.crypto.Bytes;
 import io.pbft.replica.ledger.files.DiskLedgerFiles;
 import io.pbft.replica.server.net.FreePorts;
@@ -63,7 +64,7 @@ class PrivateBucketIT {
             String http = "127.0.0.1:" + ports.get(1);
             try (PbftProcess observer = start(
                     "observer", "--data", temp.resolve("data"), "--genesis", genesis, "--from", url, "--http", http)) {
-                String status = "curl -q -s --noproxy '*' http://" + http + "/status";
+                String status = "curl -q -s --noproxy '*' -H '" + TestToken.HEADER + "' http://" + http + "/status";
                 Eventually.holds(
                         "the key is rejected", () -> shell(status).out().contains("SignatureDoesNotMatch"));
                 assertThat(shell(status).out() + observer.err()).doesNotContain("hunter2");

@@ -9,6 +9,7 @@ import io.pbft.audit.observer.Observer;
 import io.pbft.audit.observer.ObserverEndpoint;
 import io.pbft.cli.CommandRun;
 import io.pbft.cli.Eventually;
+import io.pbft.cli.TestToken;
 import io.pbft.cli.ledger.ExampleLedger;
 import io.pbft.crypto.Bytes;
 import io.pbft.crypto.Ed25519;
@@ -67,13 +68,13 @@ class ObserverTest {
             LedgerReplay replay = new LedgerReplay(
                     directory.source(), genesis, new Ed25519(), new KvStateMachine(), data.resolve("replay"));
             observer = new Observer(genesis, data, directory, replay, List.of(sources), Optional.empty());
-            endpoint =
-                    new ObserverEndpoint(new InetSocketAddress(InetAddress.getLoopbackAddress(), 0), observer, files);
+            endpoint = new ObserverEndpoint(
+                    new InetSocketAddress(InetAddress.getLoopbackAddress(), 0), TestToken.TOKEN, observer, files);
             ended = observer.start();
         }
 
         HttpResponse<String> send(String method, String path) {
-            HttpRequest request = HttpRequest.newBuilder(URI.create("http://127.0.0.1:" + endpoint.port() + path))
+            HttpRequest request = TestToken.request(URI.create("http://127.0.0.1:" + endpoint.port() + path))
                     .method(method, HttpRequest.BodyPublishers.noBody())
                     .build();
             return http.sendAsync(request, HttpResponse.BodyHandlers.ofString()).join();

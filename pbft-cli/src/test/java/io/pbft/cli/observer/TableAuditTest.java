@@ -12,6 +12,7 @@ import io.pbft.checkpoint.StateView;
 import io.pbft.cli.CommandRun;
 import io.pbft.cli.Eventually;
 import io.pbft.cli.Replicas;
+import io.pbft.cli.TestToken;
 import io.pbft.cli.ledger.LedgerOptions;
 import io.pbft.cli.run.BuiltInServices;
 import io.pbft.cli.service.TestJars;
@@ -123,7 +124,10 @@ public class TableAuditTest {
                             List.of(LedgerOptions.open(ledger.toString())),
                             Optional.empty());
                     ObserverEndpoint endpoint = new ObserverEndpoint(
-                            new InetSocketAddress(InetAddress.getLoopbackAddress(), 0), observer, files)) {
+                            new InetSocketAddress(InetAddress.getLoopbackAddress(), 0),
+                            TestToken.TOKEN,
+                            observer,
+                            files)) {
                 assertThat(observer.start()).isNotDone();
                 Eventually.holds(
                         "the observer has the write",
@@ -159,7 +163,7 @@ public class TableAuditTest {
     }
 
     private CommandRun prove(String url, String table, String key, String file) {
-        return CommandRun.of(
+        return TestToken.run(
                 "ledger", "prove", url, "--service=bank", "--table", table, "--key", key, "--out", work.resolve(file));
     }
 

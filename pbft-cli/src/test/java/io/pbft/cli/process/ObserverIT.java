@@ -7,6 +7,7 @@ import io.pbft.cli.CommandRun;
 import io.pbft.cli.Eventually;
 import io.pbft.cli.PbftProcess;
 import io.pbft.cli.Replicas;
+import io.pbft.cli.TestToken;
 import io.pbft.cli.cluster.ClusterDirectory;
 import io.pbft.cli.run.BuiltInServices;
 import io.pbft.client.ClientConfig;
@@ -76,7 +77,7 @@ class ObserverIT {
         }
 
         HttpRequest.Builder request(String path) {
-            return HttpRequest.newBuilder(URI.create(url + path));
+            return TestToken.request(URI.create(url + path));
         }
 
         String get(String path) {
@@ -125,7 +126,7 @@ class ObserverIT {
 
     private CommandRun replay(String location, Object... options) {
         Stream<Object> common = Stream.of("ledger", "replay", location, "--genesis", genesisFile, "--work-dir", temp);
-        return CommandRun.of(Stream.concat(common, Stream.of(options)).toArray());
+        return TestToken.run(Stream.concat(common, Stream.of(options)).toArray());
     }
 
     @Test
@@ -155,7 +156,7 @@ class ObserverIT {
             assertThat(HeadFrames.era(proof.head())).isEqualTo(5);
             CommandRun replay = replay(first.url);
             assertThat(replay.out()).as(replay.err()).contains("Reproduced the certified state root");
-            run("ledger", "prove", first.url, "--key", "missing", "--out", temp.resolve("absent.proof"));
+            TestToken.pass("ledger", "prove", first.url, "--key", "missing", "--out", temp.resolve("absent.proof"));
             run("verify", "--config", genesisFile, temp.resolve("absent.proof"));
             assertThat(Json.parse(first.get("/history?hex=6b")).findValuesAsText("valueText"))
                     .as("the changes before and after the restart")
@@ -252,9 +253,12 @@ class ObserverIT {
     private void checkPage(RunningObserver observer, Path receipt) throws IOException {
         try (Browser browser = new Browser(temp)) {
             browser.open(observer.url);
+            browser.awaitText("problems", "The token is missing or wrong");
+            browser.open(observer.url + "/#token=" + TestToken.TEXT);
             browser.awaitText("head", "Ledger root");
             browser.awaitText("head", "Age of last entry");
             browser.awaitText("cluster", genesis.clusterId().toHex());
+            assertThat(browser.evaluate("location.hash === ''")).isEqualTo(browser.evaluate("true"));
             browser.type("key", "missing");
             browser.click("find-key");
             browser.awaitText("key-result", "absent");

@@ -182,13 +182,15 @@ class TutorialIT {
         // The sealed terms also pass through a gateway, together with a plain text in the place of one ciphertext.
         String gateway = "127.0.0.1:" + FreePorts.reserveOn("127.0.0.1", 1).get(0);
         startServer("./pbft gateway --dir acme --listen " + gateway + "\n", dir, gateway);
+        String token =
+                Files.readString(temp.resolve("acme/client-0/gateway/token")).strip();
         Map<String, String> id = Map.of("organization", "acme", "name", "lot-7");
         ObjectNode offer =
-                callSale(gateway, Map.of("type", "GetSale", "id", id)).withObject("/offer");
+                callSale(gateway, token, Map.of("type", "GetSale", "id", id)).withObject("/offer");
         offer.put("type", "Offer").put("name", "planted-name");
         Bytes unsealed = Bytes.utf8("A careless client has not sealed 9 t of tin at 27300 EUR.");
         offer.withObject("/envelopes/delta").put("ciphertext", unsealed.toByteArray());
-        assertThat(callSale(gateway, Map.of("type", "Act", "user", "u17", "step", offer)))
+        assertThat(callSale(gateway, token, Map.of("type", "Act", "user", "u17", "step", offer)))
                 .hasToString("{\"type\":\"Done\"}");
         run("./pbft backup --dir cedar sale.backup\n", dir);
         stopServers();
@@ -213,8 +215,9 @@ class TutorialIT {
                 .contains("lot-7", "u42", "planted-name");
     }
 
-    private static JsonNode callSale(String gateway, Map<String, ?> operation) throws Exception {
+    private static JsonNode callSale(String gateway, String token, Map<String, ?> operation) throws Exception {
         HttpRequest request = HttpRequest.newBuilder(URI.create("http://" + gateway + "/v1/services/sale/operations"))
+                .header("Authorization", "Bearer " + token)
                 .headers("Content-Type", "application/json", "Idempotency-Key", "sale-" + operation.get("type"))
                 .POST(HttpRequest.BodyPublishers.ofString(JSON.writeValueAsString(operation)))
                 .build();
@@ -321,8 +324,8 @@ class TutorialIT {
     private static PbftProcess shell(String commands, Path dir) throws IOException {
         String jar = TestJvm.command().stream().map(word -> "'" + word + "'").collect(joining(" "));
         String script = commands.replaceAll("my-(cluster|bank)", "cluster").replace("./pbft", jar);
-        String setUp = "set -e\ncd '" + dir.getParent() + "'\nexport JAVA_HOME='" + System.getProperty("java.home")
-                + "'\nPATH=$JAVA_HOME/bin:$PATH\n";
+        String setUp = "set -e\nunset PBFT_GATEWAY_TOKEN PBFT_OBSERVER_TOKEN\ncd '" + dir.getParent()
+                + "'\nexport JAVA_HOME='" + System.getProperty("java.home") + "'\nPATH=$JAVA_HOME/bin:$PATH\n";
         return PbftProcess.startAfter(setUp + script + "exit");
     }
 

@@ -2,11 +2,13 @@ package io.pbft.cli.released;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import io.pbft.cli.Eventually;
+import io.pbft.cli.TestToken;
 import io.pbft.support.text.Json;
 import java.io.IOException;
 import java.io.InputStream;
 import java.io.UncheckedIOException;
 import java.net.URI;
+import java.net.URLConnection;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
 import java.util.List;
@@ -21,8 +23,12 @@ public final class ObserverProcess extends ServerProcess {
     }
 
     public JsonNode get(String route) {
-        try (InputStream in = URI.create(url() + route).toURL().openStream()) {
-            return Json.parse(new String(in.readAllBytes(), StandardCharsets.UTF_8));
+        try {
+            URLConnection connection = URI.create(url() + route).toURL().openConnection();
+            connection.setRequestProperty("Authorization", TestToken.BEARER);
+            try (InputStream in = connection.getInputStream()) {
+                return Json.parse(new String(in.readAllBytes(), StandardCharsets.UTF_8));
+            }
         } catch (IOException e) {
             throw new UncheckedIOException(e);
         }

@@ -3,6 +3,7 @@ package io.pbft.cli.released;
 import io.pbft.cli.CommandRun;
 import io.pbft.cli.Eventually;
 import io.pbft.cli.Replicas;
+import io.pbft.cli.TestToken;
 import io.pbft.replica.server.ReplicaServer;
 import io.pbft.replica.server.net.FreePorts;
 import java.io.IOException;
@@ -59,6 +60,9 @@ final class OutputScenario implements AutoCloseable {
     private final Replicas servers = new Replicas();
     private final ObserverProcess observer = new ObserverProcess();
     private final GatewayProcess gateway = new GatewayProcess();
+
+    /** Whether the recording has given the gateway a token. Its requests then decide whether to send it. */
+    private boolean hasRecordedToken;
 
     record Step(String command, List<String> facts) {}
 
@@ -135,7 +139,7 @@ final class OutputScenario implements AutoCloseable {
 
     private static Set<String> command(List<String> words) throws IOException {
         int redirection = words.indexOf(">");
-        CommandRun run = CommandRun.of((redirection < 0 ? words : words.subList(0, redirection)).toArray());
+        CommandRun run = TestToken.run((redirection < 0 ? words : words.subList(0, redirection)).toArray());
         Set<String> facts = new TreeSet<>(Set.of("exit " + run.exit()));
         if (redirection < 0) {
             facts.addAll(OutputFacts.ofJson(run.out()));
@@ -153,6 +157,9 @@ final class OutputScenario implements AutoCloseable {
         if (post) {
             String body = words.get(2);
             request.POST(body.startsWith("/") ? BodyPublishers.ofFile(Path.of(body)) : BodyPublishers.ofString(body));
+        }
+        if (!hasRecordedToken) {
+            request.header("Authorization", TestToken.BEARER);
         }
         for (String header : words.subList(post ? 3 : 2, words.size())) {
             String[] parts = header.split(":", 2);
@@ -184,8 +191,10 @@ final class OutputScenario implements AutoCloseable {
                         "the observer reaches the last checkpoint",
                         () -> observer.get("/status").path("replayedSeq").asLong() >= checkpoint);
             }
-            case "gateway" ->
+            case "gateway" -> {
+                hasRecordedToken = words.contains("--token-file");
                 gateway.start(Path.of(words.get(0)), words.stream().skip(1).toArray());
+            }
             default -> throw new IllegalArgumentException("cannot start " + server);
         }
     }

@@ -8,6 +8,7 @@ import com.fasterxml.jackson.databind.JsonNode;
 import io.pbft.cli.CommandRun;
 import io.pbft.cli.Eventually;
 import io.pbft.cli.PbftProcess;
+import io.pbft.cli.TestToken;
 import io.pbft.client.ClientConfig;
 import io.pbft.client.PbftClient;
 import io.pbft.client.ReadMode;
@@ -89,7 +90,8 @@ class ReleasedClustersIT {
             Eventually.holds(
                     "the observer follows",
                     () -> valueAt(observer, "birch/upgraded").equals("yes"));
-            run("ledger", "verify", observer.url(), "--genesis", genesis, "--head", temp.resolve("saved.head"));
+            TestToken.pass(
+                    "ledger", "verify", observer.url(), "--genesis", genesis, "--head", temp.resolve("saved.head"));
         }
     }
 
@@ -187,7 +189,7 @@ class ReleasedClustersIT {
     private static void assertGatewayRemembersItsKey(Path shop) throws Exception {
         try (GatewayProcess gateway = new GatewayProcess()) {
             gateway.start(shop, "--key-retention", "36500d");
-            HttpRequest retry = HttpRequest.newBuilder(URI.create(gateway.url() + "/v1/services/registry/operations"))
+            HttpRequest retry = TestToken.request(URI.create(gateway.url() + "/v1/services/registry/operations"))
                     .headers("Content-Type", "application/json", "Idempotency-Key", "order-17")
                     .POST(BodyPublishers.ofString("{\"type\":\"Transfer\",\"id\":\"delta5-17\",\"to\":\"birch\"}"))
                     .build();

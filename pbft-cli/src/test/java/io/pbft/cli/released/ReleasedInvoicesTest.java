@@ -8,6 +8,7 @@ import io.pbft.cli.CommandRun;
 import io.pbft.cli.Eventually;
 import io.pbft.cli.PbftProcess;
 import io.pbft.cli.Replicas;
+import io.pbft.cli.TestToken;
 import io.pbft.client.ClientConfig;
 import io.pbft.client.PbftClient;
 import io.pbft.client.ReadMode;
@@ -238,7 +239,7 @@ class ReleasedInvoicesTest {
 
     private static String post(GatewayProcess gateway, String key, String type, String fields) throws Exception {
         URI route = URI.create(gateway.url() + "/v1/services/invoices/operations/" + type);
-        HttpRequest request = HttpRequest.newBuilder(route)
+        HttpRequest request = TestToken.request(route)
                 .headers("Content-Type", "application/json", "Idempotency-Key", key)
                 .POST(BodyPublishers.ofString("{" + fields + "}"))
                 .build();

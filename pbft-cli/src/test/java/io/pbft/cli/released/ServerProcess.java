@@ -3,7 +3,7 @@ package io.pbft.cli.released;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.pbft.cli.Eventually;
-import io.pbft.cli.Main;
+import io.pbft.cli.TestToken;
 import io.pbft.replica.server.net.FreePorts;
 import java.io.IOException;
 import java.io.UncheckedIOException;
@@ -20,17 +20,7 @@ abstract class ServerProcess implements AutoCloseable {
 
     /** Starts the command, and waits until its log contains {@code readyText}. */
     final void launch(Path log, String readyText, List<String> command, Object... options) throws IOException {
-        List<String> jvm = List.of(
-                Path.of(System.getProperty("java.home"), "bin", "java").toString(),
-                "-XX:TieredStopAtLevel=1",
-                "-cp",
-                System.getProperty("java.class.path"),
-                Main.class.getName());
-        List<String> words = Stream.of(jvm, command, List.of(options))
-                .flatMap(List::stream)
-                .map(Object::toString)
-                .toList();
-        process = new ProcessBuilder(words)
+        process = TestToken.process(TestToken.commandLine(Stream.concat(command.stream(), Stream.of(options))))
                 .redirectErrorStream(true)
                 .redirectOutput(log.toFile())
                 .start();

@@ -4,7 +4,8 @@ import { Api, HttpResponse, PbftFailure } from './Api';
 declare const process: { argv: string[] };
 
 async function main() {
-  const agenda = new Api({ baseUrl: `http://127.0.0.1:${process.argv[2]}`, baseApiParams: { format: 'json' } }).v1;
+  const headers = { Authorization: `Bearer ${process.argv[3]}` };
+  const agenda = new Api({ baseUrl: `http://127.0.0.1:${process.argv[2]}`, baseApiParams: { format: 'json', headers } }).v1;
   const title = 'größe';
   const added = await agenda.add(
     {

@@ -1,7 +1,9 @@
 // Follows the echo service from now on, and prints the body of its first event.
 const { EventSource } = require('eventsource');
 
-const source = new EventSource(`http://127.0.0.1:${process.argv[2]}/v1/services/echo/events`);
+const source = new EventSource(`http://127.0.0.1:${process.argv[2]}/v1/services/echo/events`, {
+    fetch: (url, init) => fetch(url, { ...init, headers: { ...init.headers, Authorization: `Bearer ${process.argv[3]}` } }),
+});
 let connections = 0;
 source.onopen = () => console.error(`open ${++connections}`);
 source.onmessage = (message) => {

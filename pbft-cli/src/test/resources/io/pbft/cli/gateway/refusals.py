@@ -13,7 +13,7 @@ connection = http.client.HTTPConnection("127.0.0.1", port)
 
 
 def post(route, body, content_type="application/json"):
-    path, headers = "/v1/services/echo/" + route, {"Content-Type": content_type}
+    path, headers = "/v1/services/echo/" + route, {"Content-Type": content_type, "Authorization": "Bearer " + sys.argv[3]}
     if library == "requests":
         return session.post("http://127.0.0.1:%d%s" % (port, path), data=body, headers=headers).status_code
     connection.request("POST", path, body, headers)

@@ -39,7 +39,7 @@ public final class OpenApi {
                 "openapi", "3.1.0",
                 "info", Map.of("title", service.name(), "version", Integer.toString(version)),
                 "paths", paths,
-                "security", List.of(Map.of(), Map.of("token", List.of())),
+                "security", List.of(Map.of("token", List.of())),
                 "components", Map.of("schemas", definitions, "securitySchemes", token));
         String text = JsonMapper.builder()
                 .enable(SerializationFeature.ORDER_MAP_ENTRIES_BY_KEYS, SerializationFeature.INDENT_OUTPUT)

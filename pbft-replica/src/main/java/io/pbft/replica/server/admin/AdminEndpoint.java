@@ -8,6 +8,7 @@ import io.pbft.crypto.Bytes;
 import io.pbft.crypto.io.DurableFiles;
 import io.pbft.protocol.ConfigException;
 import io.pbft.protocol.wire.Addresses;
+import io.pbft.replica.frontend.HostHeader;
 import io.pbft.replica.server.ReplicaStatus;
 import io.pbft.replica.server.disk.CertifiedCheckpoint;
 import io.pbft.replica.server.doctor.ClusterHealth;
@@ -26,7 +27,6 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
-import java.util.Set;
 import java.util.function.Supplier;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -34,8 +34,8 @@ import org.slf4j.LoggerFactory;
 /**
  * Serves a replica's status to operators over HTTP. The endpoint always listens on an ephemeral loopback port, which it
  * records in {@code admin.json}, and optionally on a configured address. It requires no authentication, because it
- * exposes no secrets and changes no state. On loopback, it rejects requests whose Host header is not a loopback name,
- * so that web pages cannot read it through DNS rebinding.
+ * exposes no secrets and changes no state. On a loopback address, all routes but the health checks verify the
+ * {@link HostHeader}, so that web pages cannot read them.
  *
  * <pre>
  * /ui             the status page; also served at / on the configured address
@@ -51,8 +51,10 @@ import org.slf4j.LoggerFactory;
  * <p>Thread-safe.
  */
 public final class AdminEndpoint implements AutoCloseable {
+    public static final String FOREIGN_HOST =
+            "the Host header must be 127.0.0.1, localhost or [::1]. Configure a proxy to send one of them";
+
     private static final Logger LOG = LoggerFactory.getLogger(AdminEndpoint.class);
-    private static final Set<String> LOOPBACK_HOSTS = Set.of("127.0.0.1", "localhost", "[::1]");
     private static final int BACKLOG = 64;
     static final int CONCURRENT_REQUESTS_MAX = 32;
     private static final Duration REQUEST_TIMEOUT = Duration.ofSeconds(30);
@@ -118,34 +120,34 @@ public final class AdminEndpoint implements AutoCloseable {
         }
     }
 
-    private void listen(InetSocketAddress address, boolean loopback, Sources sources) throws IOException {
+    private void listen(InetSocketAddress address, boolean isEphemeral, Sources sources) throws IOException {
         HttpServer server = HttpServer.create(address, BACKLOG);
         servers.add(server);
         server.setExecutor(executor);
-        addRoute(server, loopback, "/status", jsonResponse(sources.status()));
-        if (loopback) {
-            addRoute(server, true, "/checkpoint", jsonResponse(sources.checkpoint()));
+        addRoute(server, address, "/status", jsonResponse(sources.status()));
+        if (isEphemeral) {
+            addRoute(server, address, "/checkpoint", jsonResponse(sources.checkpoint()));
         }
-        addRoute(server, loopback, "/cluster", jsonResponse(sources.clusterHealth()));
-        addRoute(server, loopback, "/activity", jsonResponse(sources.activity()));
+        addRoute(server, address, "/cluster", jsonResponse(sources.clusterHealth()));
+        addRoute(server, address, "/activity", jsonResponse(sources.activity()));
         addRoute(
                 server,
-                loopback,
+                address,
                 "/metrics",
                 () -> ok(
                         "text/plain; version=0.0.4; charset=utf-8",
                         sources.metrics().get().getBytes(StandardCharsets.UTF_8)));
-        addRoute(server, loopback, "/health/live", () -> {
+        addRoute(server, address, "/health/live", () -> {
             String halted = sources.status().get().halted();
             return healthResponse(halted == null ? "" : halted, "live");
         });
         addRoute(
                 server,
-                loopback,
+                address,
                 "/health/ready",
                 () -> healthResponse(sources.healthReport().get().notReady(), "ready"));
-        addRoute(server, loopback, "/ui", () -> ok("text/html; charset=utf-8", readStatusPage()));
-        if (loopback) {
+        addRoute(server, address, "/ui", () -> ok("text/html; charset=utf-8", readStatusPage()));
+        if (isEphemeral) {
             server.createContext("/", exchange -> {
                 try (exchange) {
                     discardBody(exchange);
@@ -153,13 +155,13 @@ public final class AdminEndpoint implements AutoCloseable {
                 }
             });
         } else {
-            addRoute(server, false, "/", () -> ok("text/html; charset=utf-8", readStatusPage()));
+            addRoute(server, address, "/", () -> ok("text/html; charset=utf-8", readStatusPage()));
         }
         server.start();
     }
 
-    private static void addRoute(HttpServer server, boolean loopback, String path, ResponseBuilder body) {
-        server.createContext(path, exchange -> handleRequest(exchange, loopback, path, body));
+    private static void addRoute(HttpServer server, InetSocketAddress address, String path, ResponseBuilder body) {
+        server.createContext(path, exchange -> handleRequest(exchange, address, path, body));
     }
 
     private static ResponseBuilder jsonResponse(Supplier<?> source) {
@@ -216,14 +218,12 @@ public final class AdminEndpoint implements AutoCloseable {
 
     private record Response(int code, String type, Bytes bytes) {}
 
-    private static void handleRequest(HttpExchange exchange, boolean loopback, String path, ResponseBuilder body)
-            throws IOException {
+    private static void handleRequest(
+            HttpExchange exchange, InetSocketAddress address, String path, ResponseBuilder body) throws IOException {
         try (exchange) {
             discardBody(exchange);
-            if (loopback
-                    && !isLoopbackHost(
-                            String.valueOf(exchange.getRequestHeaders().getFirst("Host")))) {
-                exchange.sendResponseHeaders(403, -1);
+            if (!path.startsWith("/health/") && hasForeignHost(exchange, address)) {
+                send(exchange, new Response(403, TEXT_CONTENT_TYPE, Bytes.utf8(FOREIGN_HOST + "\n")));
             } else if (!exchange.getRequestURI().getPath().equals(path)) {
                 exchange.sendResponseHeaders(404, -1);
             } else if (!List.of("GET", "HEAD").contains(exchange.getRequestMethod())) {
@@ -243,9 +243,10 @@ public final class AdminEndpoint implements AutoCloseable {
         exchange.getRequestBody().transferTo(OutputStream.nullOutputStream());
     }
 
-    /** Returns whether a Host header names a loopback host, which it does not after DNS rebinding. */
-    public static boolean isLoopbackHost(String host) {
-        return LOOPBACK_HOSTS.contains(host.replaceFirst(":[0-9]+$", ""));
+    /** Returns whether a server on a loopback address must refuse the request with {@link #FOREIGN_HOST}. */
+    public static boolean hasForeignHost(HttpExchange exchange, InetSocketAddress address) {
+        return address.getAddress().isLoopbackAddress()
+                && !HostHeader.isOwn(exchange.getRequestHeaders().getFirst("Host"), address, List.of());
     }
 
     private static Response render(String path, ResponseBuilder body) {

@@ -7,9 +7,11 @@ import io.pbft.protocol.message.CheckpointCertificate;
 import io.pbft.replica.server.ReplicaStatus;
 import io.pbft.replica.server.disk.CertifiedCheckpoint;
 import io.pbft.replica.server.disk.CommitHorizon;
+import io.pbft.replica.server.net.FreePorts;
 import io.pbft.replica.server.status.HealthReport;
 import io.pbft.replica.server.testing.HealthReports;
 import java.io.IOException;
+import java.net.InetSocketAddress;
 import java.net.Socket;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
@@ -24,13 +26,14 @@ import org.junit.jupiter.api.io.TempDir;
 
 class AdminEndpointTest {
     private final List<Socket> sockets = new ArrayList<>();
+    private AdminEndpoint.Sources sources;
     private AdminEndpoint endpoint;
 
     @BeforeEach
     void open(@TempDir Path directory) throws IOException {
         ReplicaStatus status = ReplicaStatus.parse("{\"id\":0,\"state\":\"NORMAL\"}");
         HealthReport news = HealthReports.of(status, false, "no quorum", "1", 0, 0, List.of());
-        AdminEndpoint.Sources sources = new AdminEndpoint.Sources(
+        sources = new AdminEndpoint.Sources(
                 () -> status,
                 () -> "pbft_ready 0\n",
                 () -> news,
@@ -61,6 +64,27 @@ class AdminEndpointTest {
     private String request(String method, String path) throws IOException {
         Socket socket = send(method + " " + path + " HTTP/1.1\r\nHost: localhost\r\nConnection: close\r\n\r\n");
         return new String(socket.getInputStream().readAllBytes(), StandardCharsets.UTF_8);
+    }
+
+    @Test
+    void configuredLoopbackAddressChecksTheHostExceptForHealthRoutes(@TempDir Path directory) throws IOException {
+        InetSocketAddress address = new InetSocketAddress(
+                "127.0.0.1", FreePorts.reserveOn("127.0.0.1", 1).get(0));
+        endpoint.close();
+        endpoint = AdminEndpoint.open(directory.resolve("admin.json"), 1, Optional.of(address), sources);
+        for (String[] call : new String[][] {
+            {"/status", "rebound.example", "403"},
+            {"/status", "LOCALHOST:1", "200"},
+            {"/health/live", "10.0.0.5", "200"}
+        }) {
+            try (Socket socket = new Socket("127.0.0.1", address.getPort())) {
+                String request = "GET " + call[0] + " HTTP/1.1\r\nHost: " + call[1] + "\r\n\r\n";
+                socket.getOutputStream().write(request.getBytes(StandardCharsets.US_ASCII));
+                assertThat(socket.getInputStream().readNBytes(12))
+                        .asString(StandardCharsets.US_ASCII)
+                        .endsWith(call[2]);
+            }
+        }
     }
 
     @Test

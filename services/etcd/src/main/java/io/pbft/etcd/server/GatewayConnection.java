@@ -56,6 +56,7 @@ final class GatewayConnection extends SimpleChannelInboundHandler<FullHttpReques
             String path,
             String query,
             boolean fromWebPage,
+            boolean hasOwnHost,
             boolean requiresLeader,
             byte[] body,
             @Nullable Throwable failure) {
@@ -97,6 +98,7 @@ final class GatewayConnection extends SimpleChannelInboundHandler<FullHttpReques
                 uri[0],
                 uri.length > 1 ? uri[1] : "",
                 request.headers().contains(HttpHeaderNames.ORIGIN),
+                endpoint.acceptsHost(request.headers().get(HttpHeaderNames.HOST)),
                 request.headers().contains("grpc-metadata-hasleader", "true", true),
                 ByteBufUtil.getBytes(request.content()),
                 request.decoderResult().cause());
@@ -155,6 +157,11 @@ final class GatewayConnection extends SimpleChannelInboundHandler<FullHttpReques
         if (!api.matches()) {
             return StatusRoutes.respond(
                     request.path(), request.query(), endpoint.etcd().hasLeader());
+        }
+        if (!request.hasOwnHost()) {
+            throw new RpcException(
+                    GrpcStatusCode.PERMISSION_DENIED,
+                    "pbft: the Host header must be 127.0.0.1, localhost, [::1] or the host in --advertise-url");
         }
         Method method = endpoint.methods().findByGatewayPath(api.group("method"));
         if (method == null) {

@@ -5,8 +5,12 @@ import io.pbft.etcd.ClusterEtcd;
 import io.pbft.etcd.rpc.Call;
 import io.pbft.etcd.rpc.Methods;
 import io.pbft.protocol.wire.Addresses;
+import io.pbft.replica.frontend.HostHeader;
 import java.net.InetSocketAddress;
+import java.net.URI;
 import java.util.Set;
+import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
 
 /**
  * The state that all connections of a server share.
@@ -14,6 +18,18 @@ import java.util.Set;
  * @param streamsRequiringLeader the streams to end when the cluster becomes unavailable
  */
 record ServerContext(ClusterEtcd etcd, Methods methods, ListenOptions options, Set<Call> streamsRequiringLeader) {
+    /** With TLS, a web page whose name was rebound to a loopback address cannot match the certificate. */
+    boolean acceptsHost(@Nullable String header) {
+        return options.tls() != null
+                || !options.address().getAddress().isLoopbackAddress()
+                || HostHeader.isOwn(
+                        header,
+                        options.address(),
+                        Stream.concat(Stream.ofNullable(options.advertisedUrl()), options.members().stream())
+                                .map(URI::getHost)
+                                .toList());
+    }
+
     String clientUrl(Channel channel) {
         if (options.advertisedUrl() != null) {
             return options.advertisedUrl().toString();

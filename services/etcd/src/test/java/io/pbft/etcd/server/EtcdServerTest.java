@@ -514,6 +514,17 @@ class EtcdServerTest {
     }
 
     @Test
+    void foreignHostReachesOnlyTheStatusRoutes() throws Exception {
+        try (Socket socket = connect()) {
+            socket.getOutputStream().write(request("/livez", "Host: rebound.example\r\n", ""));
+            socket.getOutputStream()
+                    .write(request("/v3/kv/put", "Host: rebound.example\r\nConnection: close\r\n", "{}"));
+            assertThat(new String(socket.getInputStream().readAllBytes(), UTF_8))
+                    .containsSubsequence("200 OK", "403 Forbidden", "--advertise-url");
+        }
+    }
+
+    @Test
     void memberListContainsOnlyThisFrontEndAsLeader() throws Exception {
         JsonNode members = post("cluster/member/list", "{}").get("members");
         assertThat(members).hasSize(1);

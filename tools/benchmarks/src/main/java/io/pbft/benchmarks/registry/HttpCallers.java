@@ -31,13 +31,15 @@ final class HttpCallers {
     private final ByteBuffer buffer = ByteBuffer.allocate(4_096);
     private final Selector selector = Selector.open();
     private final int port;
+    private final String token;
 
-    private HttpCallers(int port) throws IOException {
+    private HttpCallers(int port, String token) throws IOException {
         this.port = port;
+        this.token = token;
     }
 
-    static HttpCallers start(int port) throws IOException {
-        HttpCallers callers = new HttpCallers(port);
+    static HttpCallers start(int port, String token) throws IOException {
+        HttpCallers callers = new HttpCallers(port, token);
         Thread thread = new Thread(callers::readResponses, "http-callers");
         thread.setDaemon(true);
         thread.start();
@@ -46,8 +48,9 @@ final class HttpCallers {
 
     /** Returns a future that fails unless the status is 200. The caller's previous request must have completed. */
     CompletableFuture<Void> post(int caller, String path, String type, Bytes body) {
-        String head = "POST " + path + " HTTP/1.1\r\nHost: localhost\r\nContent-Type: " + type + "\r\nContent-Length: "
-                + body.size() + "\r\nIdempotency-Key: benchmark-" + keys.incrementAndGet() + "\r\n\r\n";
+        String head = "POST " + path + " HTTP/1.1\r\nHost: localhost\r\nAuthorization: Bearer " + token
+                + "\r\nContent-Type: " + type + "\r\nContent-Length: " + body.size() + "\r\nIdempotency-Key: benchmark-"
+                + keys.incrementAndGet() + "\r\n\r\n";
         try {
             Call call = new Call(connection(caller), System.nanoTime(), new StringBuilder(), new CompletableFuture<>());
             lastCalls.put(caller, call);

@@ -41,6 +41,11 @@ record RegistryCluster(Path launcher, Path directory, int gatewayPort) {
         addClient("client-0", "accounts#");
     }
 
+    String gatewayToken() throws IOException {
+        return Files.readString(directory.resolve("client-1/client-1/gateway/token"))
+                .strip();
+    }
+
     /** Returns the output of {@code pbft status}. */
     String status() throws IOException {
         return run("status --dir @client-0");

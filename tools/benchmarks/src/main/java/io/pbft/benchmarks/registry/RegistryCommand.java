@@ -151,7 +151,7 @@ public final class RegistryCommand implements Callable<Integer> {
             if (unconfirmed) {
                 return compareClusters(java, cluster.launcher(), "--no-confirm-outcomes", 0);
             }
-            Writes gateway = Writes.throughGateway(cluster.gatewayPort());
+            Writes gateway = Writes.throughGateway(cluster.gatewayPort(), cluster.gatewayToken());
             List<Verdict> verdicts = new ArrayList<>();
             Pair routes = new Pair("gateway against Java", gateway.transfer(), java.transfer());
             if (gatewayOnly) {

@@ -41,8 +41,8 @@ record Writes(String route, IntFunction<CompletableFuture<?>> transfer, IntFunct
         return caller -> bank.submit(Bank.randomTransfer(ThreadLocalRandom.current()));
     }
 
-    static Writes throughGateway(int port) throws IOException {
-        HttpCallers http = HttpCallers.start(port);
+    static Writes throughGateway(int port, String token) throws IOException {
+        HttpCallers http = HttpCallers.start(port, token);
         IntFunction<Bytes> json = id -> TypedOperations.encode(new Transfer("a" + id, "acme"));
         return new Writes(
                 "gateway",

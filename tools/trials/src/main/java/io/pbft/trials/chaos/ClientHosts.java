@@ -4,10 +4,13 @@ import com.fasterxml.jackson.databind.ObjectMapper;
 import io.pbft.benchmarks.Programs;
 import java.io.IOException;
 import java.net.URI;
+import java.net.http.HttpRequest;
 import java.net.http.HttpResponse;
+import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.Optional;
+import java.util.UUID;
 
 /** A gateway and an observer at the clients' site. Each stores its data on its own disk. */
 final class ClientHosts {
@@ -21,23 +24,27 @@ final class ClientHosts {
 
     private final Settings settings;
     private final Cluster cluster;
+    private final String token = UUID.randomUUID().toString();
 
     /** Registers both clients in the running cluster, but does not start them. */
     ClientHosts(Settings settings, Cluster cluster) throws IOException {
         this.settings = settings;
         this.cluster = cluster;
-        this.load = new GatewayLoad(cluster.http);
+        this.load = new GatewayLoad(cluster.http, token);
+        String tokenFile = "--token-file=" + Files.writeString(settings.work().resolve("token"), token);
         Operators operators = cluster.operators;
         operators.addClient(GATEWAY_CLIENT);
         operators.addClient(OBSERVER_CLIENT, "--observer");
         this.gateway = host(
                 "gateway",
                 GATEWAY_CLIENT,
+                tokenFile,
                 "--dir=" + operators.clientDirectory(GATEWAY_CLIENT),
                 "--listen=" + GatewayLoad.ADDRESS);
         this.observer = host(
                 "observer",
                 OBSERVER_CLIENT,
+                tokenFile,
                 "--key=" + operators.clientDirectory(OBSERVER_CLIENT) + "/client-" + OBSERVER_CLIENT + "/key.pem",
                 "--genesis=" + operators.genesisForAudit(),
                 "--service=" + settings.jars(),
@@ -60,7 +67,8 @@ final class ClientHosts {
         long written = load.acknowledged();
         URI counter = URI.create("http://" + OBSERVER_ADDRESS + "/key?hex=" + GatewayLoad.COUNTER.toHex());
         cluster.await(Violation.Check.LEDGER, "the observer serves the gateway's writes", () -> {
-            Optional<HttpResponse<String>> answer = Machine.get(cluster.http, counter);
+            Optional<HttpResponse<String>> answer = Machine.get(
+                    cluster.http, HttpRequest.newBuilder(counter).header("Authorization", "Bearer " + token));
             return answer.isPresent()
                     && new ObjectMapper()
                                     .readTree(answer.get().body())

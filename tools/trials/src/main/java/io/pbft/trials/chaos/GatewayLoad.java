@@ -20,9 +20,11 @@ final class GatewayLoad {
     static final Bytes COUNTER = Bytes.utf8("gateway");
 
     private final HttpClient http;
+    private final String token;
     private volatile long acknowledged;
 
-    GatewayLoad(HttpClient http) {
+    GatewayLoad(HttpClient http, String token) {
+        this.token = token;
         this.http = http;
     }
 
@@ -52,6 +54,7 @@ final class GatewayLoad {
         byte[] operation = new KvOperation.Increment(COUNTER, 1).encode().toByteArray();
         HttpRequest request = HttpRequest.newBuilder(URI.create("http://" + ADDRESS + "/v1/operations?encoding=hex"))
                 .timeout(Store.DEADLINE)
+                .header("Authorization", "Bearer " + token)
                 .header("Content-Type", "application/octet-stream")
                 .header("Idempotency-Key", Long.toString(key))
                 .POST(HttpRequest.BodyPublishers.ofByteArray(operation))

@@ -162,13 +162,13 @@ final class Machine {
     }
 
     private Optional<HttpResponse<String>> get(String path) throws InterruptedException {
-        return get(http, URI.create("http://" + address + ":" + ADMIN_PORT + path));
+        return get(http, HttpRequest.newBuilder(URI.create("http://" + address + ":" + ADMIN_PORT + path)));
     }
 
     /** Returns empty unless the server responds with the status 200. */
-    static Optional<HttpResponse<String>> get(HttpClient http, URI uri) throws InterruptedException {
-        HttpRequest request =
-                HttpRequest.newBuilder(uri).timeout(Duration.ofSeconds(3)).build();
+    static Optional<HttpResponse<String>> get(HttpClient http, HttpRequest.Builder builder)
+            throws InterruptedException {
+        HttpRequest request = builder.timeout(Duration.ofSeconds(3)).build();
         try {
             return Optional.of(http.send(request, HttpResponse.BodyHandlers.ofString()))
                     .filter(response -> response.statusCode() == 200);
