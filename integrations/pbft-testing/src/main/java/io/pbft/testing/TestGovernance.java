@@ -102,7 +102,8 @@ final class TestGovernance {
         try (AdminClient admin = AdminClient.connectAsOperator(
                 config, consortium.privateKey(submitter.operatorKey()), ClientConfig.DEADLINE)) {
             Proposal proposal = admin.propose(actions.apply(admin), Duration.ofDays(1));
-            ProposalResult result = admin.submit(proposal, consortium.approve(proposal, admin.charter()));
+            // A test may take any risk on purpose, because its data is disposable.
+            ProposalResult result = admin.acceptingRisks().submit(proposal, consortium.approve(proposal, admin.charter()));
             config = admin.config();
             return result;
         }

@@ -3,7 +3,7 @@ package io.pbft.cli.admin;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import io.pbft.cli.cluster.ClusterDirectory;
 import io.pbft.cli.cluster.PublicPack;
-import io.pbft.cli.probe.LedgerGapWarning;
+import io.pbft.client.admin.internal.DataRisks;
 import io.pbft.cli.probe.MarginWarning;
 import io.pbft.cli.support.Failures;
 import io.pbft.cli.support.RiskOptions;
@@ -147,12 +147,7 @@ final class MemberChange {
     }
 
     void confirmLedgerGaps(int leavingId, RiskOptions risks) {
-        LedgerGapWarning.confirm(
-                reconfiguration.currentConfig(),
-                List.of(leavingId),
-                session::probe,
-                risks,
-                spec.commandLine().getErr());
+        risks.confirm(new DataRisks(session).ofRemoval(reconfiguration.currentConfig(), List.of(leavingId), risks::note));
     }
 
     void move(int id, String host, int port, RiskOptions risks) {

@@ -72,7 +72,7 @@ public final class ProvisionCommand implements Callable<Integer> {
         if (firstStart) {
             guard.checkFirstStart(confirm);
         } else {
-            guard.checkRejoin(confirm, note -> spec.commandLine().getErr().println("Note: " + note));
+            guard.checkRejoin(confirm, risks::note);
         }
     }
 }

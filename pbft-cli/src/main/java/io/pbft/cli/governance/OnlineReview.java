@@ -3,7 +3,9 @@ package io.pbft.cli.governance;
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import io.pbft.cli.service.JarRisks;
+import io.pbft.cli.support.RiskOptions;
 import io.pbft.client.admin.AdminClient;
+import io.pbft.client.admin.internal.DataRisks;
 import io.pbft.client.admin.RegisteredClient;
 import io.pbft.protocol.ClusterConfig;
 import io.pbft.protocol.ClusterSettings;
@@ -76,6 +78,11 @@ record OnlineReview(AdminClient admin, ClusterConfig cluster, OrganizationDirect
                 ? EraConfig.of(cluster).preview(proposal).parameters()
                 : cluster.parameters();
         return StallRisks.ofHeaps(cluster.parameters(), after, () -> own.probe(cluster));
+    }
+
+    /** Confirms the removal of replicas that may have the only copy of ledger entries. */
+    void confirmLedgerGaps(Proposal proposal, RiskOptions risks) {
+        risks.confirm(admin.removalRisks(cluster, DataRisks.leaving(cluster, proposal), risks::note));
     }
 
     private boolean lacksKey(Action.SetReplicaKey set) {

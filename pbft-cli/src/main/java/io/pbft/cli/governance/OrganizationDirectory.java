@@ -10,7 +10,6 @@ import io.pbft.cli.cluster.PublicPack;
 import io.pbft.cli.cluster.ReplicaPack;
 import io.pbft.cli.cluster.StatusCollector;
 import io.pbft.cli.cluster.UnassignedKeyStore;
-import io.pbft.cli.probe.LedgerGapWarning;
 import io.pbft.cli.support.RiskOptions;
 import io.pbft.client.ClientConfig;
 import io.pbft.client.admin.AdminClient;
@@ -137,18 +136,6 @@ public record OrganizationDirectory(ClusterDirectory directory) {
             admin.close();
             throw e;
         }
-    }
-
-    void confirmLedgerGaps(ClusterConfig cluster, Proposal proposal, RiskOptions risks, PrintWriter err) {
-        List<Integer> leaving = new ArrayList<>();
-        for (Action action : proposal.actions()) {
-            if (action instanceof Action.RemoveReplica removal) {
-                leaving.add(removal.id());
-            } else if (action instanceof Action.Expel expulsion) {
-                cluster.charter().organization(expulsion.name()).ifPresent(owner -> leaving.addAll(owner.replicas()));
-            }
-        }
-        LedgerGapWarning.confirm(cluster, leaving, this::probe, risks, err);
     }
 
     List<ProbeResult> probe(ClusterConfig cluster) {

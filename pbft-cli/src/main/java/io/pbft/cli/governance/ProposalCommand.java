@@ -273,15 +273,17 @@ public final class ProposalCommand extends CommandGroup {
             OrganizationDirectory own = new OrganizationDirectory(dir.clusterDirectory());
             try (AdminClient admin = own.connect()) {
                 ClusterConfig cluster = admin.activeEra();
-                risks.confirm(new OnlineReview(admin, cluster, own).submissionRisks(proposal));
+                OnlineReview online = new OnlineReview(admin, cluster, own);
+                risks.confirm(online.submissionRisks(proposal));
                 PrintWriter err = spec.commandLine().getErr();
-                own.confirmLedgerGaps(cluster, proposal, risks, err);
+                online.confirmLedgerGaps(proposal, risks);
                 if (proposal.kind() == Action.Kind.ERA) {
                     MarginWarning.print(cluster, own.probe(cluster), err);
                 }
                 Optional<Proposal> cancelled = CancellationReview.cancelledBy(admin, proposal);
                 cancelled.ifPresent(waiting -> CancellationReview.confirm(waiting, proposal, cluster, risks, err));
-                ProposalResult result = admin.submit(proposal, approvals);
+                // The checks above include those of the client.
+                ProposalResult result = admin.acceptingRisks().submit(proposal, approvals);
                 if (proposal.kind() == Action.Kind.ERA) {
                     new AwaitedProposal(dir.clusterDirectory())
                             .set(result.pending() ? Optional.of(proposal) : cancelled);

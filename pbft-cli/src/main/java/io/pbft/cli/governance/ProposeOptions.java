@@ -155,7 +155,7 @@ public final class ProposeOptions {
             PrintWriter err = spec.commandLine().getErr();
             CancellationReview.cancelledBy(admin, proposal)
                     .ifPresent(waiting -> CancellationReview.confirm(waiting, proposal, cluster, risks, err));
-            own().confirmLedgerGaps(cluster, proposal, risks, err);
+            online.confirmLedgerGaps(proposal, risks);
             return proposal;
         }
     }

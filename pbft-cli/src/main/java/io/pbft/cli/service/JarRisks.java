@@ -2,6 +2,7 @@ package io.pbft.cli.service;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.node.ObjectNode;
+import io.pbft.client.admin.internal.DataRisks;
 import io.pbft.crypto.Digest;
 import io.pbft.protocol.Quorum;
 import io.pbft.protocol.governance.Action;
@@ -15,7 +16,7 @@ import io.pbft.protocol.service.rules.JarBehavior;
 import java.util.ArrayList;
 import java.util.Collections;
 import java.util.List;
-import java.util.stream.Stream;
+import java.util.OptionalInt;
 
 /** Compares an activation with the version that it replaces, because a version inherits none of its options. */
 public final class JarRisks {
@@ -26,18 +27,12 @@ public final class JarRisks {
         ObjectNode services = config.putObject("jarRules");
         for (Entry service : ServiceReport.confirmed(reports, quorum.weak())) {
             ObjectNode saved = services.putObject(service.name()).put("version", service.version());
-            List<JarRules> claims = reports.stream()
-                    .filter(report -> report.active().contains(service))
-                    .flatMap(report -> Stream.ofNullable(report.rules().get(service.name())))
-                    .toList();
-            claims.stream()
-                    .filter(rules -> Collections.frequency(claims, rules) >= quorum.weak())
-                    .findFirst()
+            ServiceReport.confirmedRules(reports, service, quorum.weak())
                     .ifPresent(rules -> saved.put("steps", rules.limits().steps())
                             .put("minSteps", rules.minSteps())
                             .put("depth", rules.limits().depth())
                             .put("level", rules.level())
-                            .put("optedOut", rules.has(Feature.JAR_LEVELS) && !rules.confirmsOutcomes()));
+                            .put("optedOut", rules.isOptedOut()));
         }
         return config;
     }
@@ -61,22 +56,14 @@ public final class JarRisks {
                     + " longer. To keep the price, pass --min-steps "
                     + before.path("minSteps").asInt() + ".");
         }
-        if (before.path("optedOut").asBoolean() == change.confirmsOutcomes()) {
-            risks.add(
-                    change.confirmsOutcomes()
-                            ? "The activation turns the confirmation of outcomes back on, which delays every reply."
-                                    + " To keep it off, pass --no-confirm-outcomes."
-                            : "The activation turns the confirmation of outcomes off, so a jar that is not"
-                                    + " deterministic can lose acknowledged writes.");
+        boolean wasOptedOut = before.path("optedOut").asBoolean();
+        if (wasOptedOut && change.confirmsOutcomes()) {
+            risks.add("The activation turns the confirmation of outcomes back on, which delays every reply."
+                    + " To keep it off, pass --no-confirm-outcomes.");
         }
-        if (!before.isMissingNode()
-                && !JarBehavior.FIXED_ENVIRONMENT.appliesAt(before.path("level").asInt())
-                && JarBehavior.FIXED_ENVIRONMENT.appliesAt(featureLevel(config))) {
-            risks.add("This is the service's first version at feature level 6, so it switches to the"
-                    + " root locale, UTC, UTF-8, StrictMath and insertion order in hash tables. Its indexes are"
-                    + " unavailable until they are rebuilt, and a row whose key changes becomes unreadable."
-                    + " Run 'pbft service try' on a new backup.");
-        }
+        OptionalInt level =
+                before.isMissingNode() ? OptionalInt.empty() : OptionalInt.of(before.path("level").asInt());
+        risks.addAll(DataRisks.ofActivation(change, wasOptedOut, level, featureLevel(config)));
         return risks;
     }
 

@@ -67,6 +67,11 @@ public final class RiskOptions {
         }
     }
 
+    /** Prints a remark that does not stop the command. */
+    public void note(String text) {
+        spec.commandLine().getErr().println("Note: " + text);
+    }
+
     private void print(List<String> risks) {
         PrintWriter err = spec.commandLine().getErr();
         risks.forEach(risk -> err.println("Warning: " + TerminalText.escapeLine(risk)));

@@ -1,6 +1,7 @@
 package io.pbft.cli.service;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.pbft.cli.ClusterFixture;
 import io.pbft.cli.CommandRun;
@@ -9,14 +10,17 @@ import io.pbft.cli.cluster.ClusterDirectory;
 import io.pbft.cli.run.BuiltInServices;
 import io.pbft.client.ClientConfig;
 import io.pbft.client.PbftClient;
+import io.pbft.client.admin.AdminClient;
 import io.pbft.crypto.Bytes;
 import io.pbft.crypto.Digest;
 import io.pbft.protocol.ClusterConfig;
 import io.pbft.protocol.membership.ClusterIds;
+import io.pbft.protocol.service.JarVersion;
 import io.pbft.protocol.service.Service;
 import io.pbft.replica.server.NewCluster;
 import io.pbft.replica.server.ReplicaStatus;
 import io.pbft.replica.service.JarStore;
+import io.pbft.replica.service.PinnedJar;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -77,7 +81,7 @@ class EnvironmentUpgradeTest {
     }
 
     @Test
-    void strictActivationAndTrialNameTheRisks() throws IOException {
+    void activationAndTrialNameTheRisks() throws IOException {
         Path dir = temp.resolve("cluster");
         Path first = TableJars.write(temp, 1, EDITS);
         Path second = TableJars.write(temp, 2, EDITS);
@@ -98,5 +102,11 @@ class EnvironmentUpgradeTest {
                         .err())
                 .contains("first version at feature level 6")
                 .doesNotContain("has an order");
+        try (AdminClient admin = AdminClient.fromDirectory(dir)) {
+            JarVersion next = PinnedJar.read(second).version();
+            assertThatThrownBy(() -> admin.activateJar(next))
+                    .hasMessageContainingAll("becomes unreadable", "acceptingRisks()");
+            assertThat(admin.activeJars()).doesNotContain(next);
+        }
     }
 }

@@ -4,6 +4,7 @@ import io.pbft.client.ClientConfig;
 import io.pbft.client.admin.internal.AdminConnection;
 import io.pbft.client.admin.internal.CharterAdoption;
 import io.pbft.client.admin.internal.ClientChanges;
+import io.pbft.client.admin.internal.DataRisks;
 import io.pbft.client.admin.internal.GrantQueries;
 import io.pbft.client.admin.internal.JarChanges;
 import io.pbft.client.admin.internal.PendingPlan;
@@ -40,11 +41,14 @@ import java.time.Duration;
 import java.util.List;
 import java.util.Optional;
 import java.util.OptionalInt;
+import java.util.function.Consumer;
+import java.util.function.Supplier;
 import org.jetbrains.annotations.ApiStatus;
 
 /**
- * Changes a running cluster. It rejects the same invalid changes as the {@code pbft} command, but applies valid changes that the
- * command reports as risky, such as a timeout that can stall the cluster. Try a change with {@code --dry-run} first.
+ * Changes a running cluster. Like the {@code pbft} command, it rejects invalid changes, and refuses those that could lose data
+ * unless you {@linkplain #acceptingRisks accept that risk}. It does not check the command's risks to availability and access,
+ * such as a timeout that can stall the cluster, so try such a change with {@code --dry-run} first.
  *
  * <pre>{@code
  *   try (AdminClient admin = AdminClient.fromDirectory(directory)) {
@@ -66,9 +70,11 @@ import org.jetbrains.annotations.ApiStatus;
  */
 public final class AdminClient implements AutoCloseable {
     private final AdminConnection connection;
+    private final boolean acceptsRisks;
 
-    private AdminClient(AdminConnection connection) {
+    private AdminClient(AdminConnection connection, boolean acceptsRisks) {
         this.connection = connection;
+        this.acceptsRisks = acceptsRisks;
     }
 
     /**
@@ -94,7 +100,7 @@ public final class AdminClient implements AutoCloseable {
 
     /** Connects with a timeout for each request. A method may send several requests. */
     public static AdminClient connect(ClusterConfig cluster, List<Bytes> privateKeys, Duration timeout) {
-        return new AdminClient(new AdminConnection(cluster, privateKeys, timeout));
+        return new AdminClient(new AdminConnection(cluster, privateKeys, timeout), false);
     }
 
     /**
@@ -105,6 +111,21 @@ public final class AdminClient implements AutoCloseable {
      */
     public static AdminClient connectAsOperator(ClusterConfig cluster, Bytes operatorKey, Duration timeout) {
         return connect(Proposals.discoverAsOperator(cluster, operatorKey, timeout), List.of(operatorKey), timeout);
+    }
+
+    /**
+     * Returns a view of this client that also applies changes that could lose data, as {@code --accept-risks} does. The view
+     * shares the connection, so closing either closes both. This client itself continues to refuse these changes with {@link
+     * AdminException.Reason#RISK_NOT_ACCEPTED}:
+     *
+     * <ul>
+     *   <li>the removal of a member, unless f + 1 remaining replicas report a complete ledger
+     *   <li>a service's first jar at feature level 6, which can make its rows unreadable
+     *   <li>a proposal that turns off the confirmation of a jar's outcomes
+     * </ul>
+     */
+    public AdminClient acceptingRisks() {
+        return new AdminClient(connection, true);
     }
 
     /** Returns the active configuration. New clients and replicas need it as their {@code cluster.json}. */
@@ -175,7 +196,9 @@ public final class AdminClient implements AutoCloseable {
      */
     public void activateJar(JarVersion jar) {
         JarChanges changes = new JarChanges(connection);
-        changes.apply(changes.activation(jar), false);
+        Action.ChangeJar change = changes.activation(jar);
+        requireAccepted(() -> DataRisks.ofActivation(changes, change));
+        changes.apply(change, false);
     }
 
     /** Makes a service reject all requests until the jar with its next version is activated. The service keeps its data. */
@@ -247,12 +270,16 @@ public final class AdminClient implements AutoCloseable {
     /** Works like {@link #addMember}, and removes another replica at the moment when the new one becomes a member. */
     public void replaceMember(int leavingId, ReplicaInfo joining) {
         Reconfiguration change = newReconfiguration();
-        change.stageMembers(change.replicasWith(joining, OptionalInt.of(leavingId)));
+        List<ReplicaInfo> replicas = change.replicasWith(joining, OptionalInt.of(leavingId));
+        requireAccepted(() -> removalRisks(change.currentConfig(), List.of(leavingId), note -> {}));
+        change.stageMembers(replicas);
     }
 
     /** Removes a member and waits until it no longer votes, or withdraws a replica that has not joined yet. */
     public void removeMember(int replicaId) {
-        newReconfiguration().removeReplica(replicaId);
+        Reconfiguration change = newReconfiguration();
+        requireAccepted(() -> removalRisks(change.currentConfig(), List.of(replicaId), note -> {}));
+        change.removeReplica(replicaId);
     }
 
     /**
@@ -360,6 +387,7 @@ public final class AdminClient implements AutoCloseable {
      * @see #awaitMembers
      */
     public ProposalResult submit(Proposal proposal, List<Approval> approvals) {
+        requireAccepted(() -> new DataRisks(connection).of(proposal));
         return new Proposals(connection).submit(proposal, approvals);
     }
 
@@ -371,6 +399,22 @@ public final class AdminClient implements AutoCloseable {
     /** Returns the accepted proposal that waits for new replicas. Any other proposal that starts an era cancels it. */
     public Optional<Proposal> waitingProposal() {
         return newReconfiguration().pendingPlan().flatMap(PendingPlan::proposal);
+    }
+
+    /** Internal. Returns the risks of removing replicas, and passes the incomplete ledgers to {@code notes}. */
+    @ApiStatus.Internal
+    public List<String> removalRisks(ClusterConfig cluster, List<Integer> leaving, Consumer<String> notes) {
+        return new DataRisks(connection).ofRemoval(cluster, leaving, notes);
+    }
+
+    private void requireAccepted(Supplier<List<String>> check) {
+        List<String> risks = acceptsRisks ? List.of() : check.get();
+        if (!risks.isEmpty()) {
+            throw new AdminException(
+                    AdminException.Reason.RISK_NOT_ACCEPTED,
+                    String.join(" ", risks) + " Nothing was changed. To accept the risk, repeat the call on"
+                            + " AdminClient.acceptingRisks().");
+        }
     }
 
     private Reconfiguration newReconfiguration() {

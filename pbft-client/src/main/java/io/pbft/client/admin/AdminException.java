@@ -37,7 +37,9 @@ public final class AdminException extends RuntimeException {
         /** The charter, or a client or setting that the proposal replaces, has changed since it was proposed. */
         STALE,
         /** The cluster has a charter, so the change needs an approved proposal. */
-        PROPOSAL_REQUIRED
+        PROPOSAL_REQUIRED,
+        /** The change could lose data. Remove the cause, or repeat the call on {@link AdminClient#acceptingRisks}. */
+        RISK_NOT_ACCEPTED
     }
 
     private final Reason reason;

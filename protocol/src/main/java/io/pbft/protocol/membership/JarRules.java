@@ -1,5 +1,6 @@
 package io.pbft.protocol.membership;
 
+import com.fasterxml.jackson.annotation.JsonIgnore;
 import com.fasterxml.jackson.annotation.JsonIgnoreProperties;
 import io.pbft.protocol.service.WorkLimits;
 import io.pbft.protocol.wire.WireReader;
@@ -41,6 +42,12 @@ public record JarRules(WorkLimits limits, int level, boolean confirmsOutcomes, i
 
     public boolean has(Feature feature) {
         return feature.release().generation() <= level;
+    }
+
+    /** Returns whether the activation turned off a confirmation of outcomes that its level offers. */
+    @JsonIgnore
+    public boolean isOptedOut() {
+        return has(Feature.JAR_LEVELS) && !confirmsOutcomes;
     }
 
     /** Appends the encoding, which at the first level is that of release 0.6.0. A zero byte stands for no rules. */

@@ -19,8 +19,9 @@ import java.util.TreeMap;
  * @param serving whether the replica is a member, is neither halted nor stuck, and is connected to a quorum
  * @param services the installed versions of each versioned service, by name
  * @param serviceReport the active services, and the pinned jars that the replica holds
+ * @param ledger the state of its ledger, if it reports one
  */
-public record ReplicaSummary(boolean serving, Map<String, List<Integer>> services, ServiceReport serviceReport) {
+public record ReplicaSummary(boolean serving, Map<String, List<Integer>> services, ServiceReport serviceReport, Optional<Ledger> ledger) {
     private static final byte QUERY_CODE = 64;
     private static final byte REPLY_CODE = 65;
     private static final int HEADER_BYTES = 1 + Long.BYTES;
@@ -28,8 +29,16 @@ public record ReplicaSummary(boolean serving, Map<String, List<Integer>> service
     private static final List<String> NOT_SERVING_STATES = List.of("NO_QUORUM", "REMOVED", "STUCK");
     private static final ObjectMapper JSON = new ObjectMapper();
 
+    /** The counts of a replica's ledger, as its status reports them. */
+    public record Ledger(long entries, long missingEntries, long missingProofs, long prunedEntries) {}
+
     public ReplicaSummary {
         services = Collections.unmodifiableMap(new TreeMap<>(services));
+    }
+
+    /** Creates a summary without a ledger. */
+    public ReplicaSummary(boolean serving, Map<String, List<Integer>> services, ServiceReport serviceReport) {
+        this(serving, services, serviceReport, Optional.empty());
     }
 
     /** Encodes a status query. */
@@ -62,7 +71,14 @@ public record ReplicaSummary(boolean serving, Map<String, List<Integer>> service
         boolean serving = !status.hasNonNull("halted")
                 && !status.path("concerns").findValuesAsText("kind").contains("DISK_STALLED")
                 && !NOT_SERVING_STATES.contains(status.path("state").asText());
-        return Optional.of(new ReplicaSummary(serving, services(reply.path("versions")), report));
+        Optional<Ledger> ledger = Optional.of(status.path("ledger"))
+                .filter(counts -> counts.hasNonNull("prunedEntries"))
+                .map(counts -> new Ledger(
+                        counts.path("entries").asLong(),
+                        counts.path("missingEntries").asLong(),
+                        counts.path("missingProofs").asLong(),
+                        counts.path("prunedEntries").asLong()));
+        return Optional.of(new ReplicaSummary(serving, services(reply.path("versions")), report, ledger));
     }
 
     private static Map<String, List<Integer>> services(JsonNode versions) {

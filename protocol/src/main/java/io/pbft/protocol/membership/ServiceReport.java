@@ -13,6 +13,7 @@ import java.util.Objects;
 import java.util.Optional;
 import java.util.TreeMap;
 import java.util.function.BinaryOperator;
+import java.util.stream.Stream;
 
 /**
  * The services in one replica's status.
@@ -121,6 +122,17 @@ public record ServiceReport(
         return active.stream()
                 .filter(service -> service.kind.equals(PINNED) && !jars.contains(service))
                 .toList();
+    }
+
+    /** Returns the rules that at least {@code needed} replicas report for an active service. */
+    public static Optional<JarRules> confirmedRules(Collection<ServiceReport> reports, Entry service, int needed) {
+        List<JarRules> claims = reports.stream()
+                .filter(report -> report.active.contains(service))
+                .flatMap(report -> Stream.ofNullable(report.rules.get(service.name)))
+                .toList();
+        return claims.stream()
+                .filter(rules -> Collections.frequency(claims, rules) >= needed)
+                .findFirst();
     }
 
     /** Returns the latest state of each service that at least {@code needed} replicas report, in the order of the names. */

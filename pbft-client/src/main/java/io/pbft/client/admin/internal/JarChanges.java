@@ -8,6 +8,7 @@ import io.pbft.protocol.governance.Action;
 import io.pbft.protocol.membership.Feature;
 import io.pbft.protocol.membership.FeatureLevel;
 import io.pbft.protocol.membership.JarChange;
+import io.pbft.protocol.membership.JarRules;
 import io.pbft.protocol.membership.ReplicaSummary;
 import io.pbft.protocol.membership.ServiceReport;
 import io.pbft.protocol.membership.ServiceReport.Entry;
@@ -49,6 +50,10 @@ public final class JarChanges {
 
     Optional<Entry> find(String service) {
         return services().stream().filter(entry -> entry.name().equals(service)).findFirst();
+    }
+
+    Optional<JarRules> rules(Entry service) {
+        return ServiceReport.confirmedRules(reports(), service, activeConfig.quorum().weak());
     }
 
     public Action.ChangeJar activation(JarVersion jar) {
