@@ -103,7 +103,8 @@ final class TestGovernance {
                 config, consortium.privateKey(submitter.operatorKey()), ClientConfig.DEADLINE)) {
             Proposal proposal = admin.propose(actions.apply(admin), Duration.ofDays(1));
             // A test may take any risk on purpose, because its data is disposable.
-            ProposalResult result = admin.acceptingRisks().submit(proposal, consortium.approve(proposal, admin.charter()));
+            ProposalResult result =
+                    admin.acceptingRisks().submit(proposal, consortium.approve(proposal, admin.charter()));
             config = admin.config();
             return result;
         }

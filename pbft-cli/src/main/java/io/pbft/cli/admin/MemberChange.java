@@ -3,11 +3,11 @@ package io.pbft.cli.admin;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import io.pbft.cli.cluster.ClusterDirectory;
 import io.pbft.cli.cluster.PublicPack;
-import io.pbft.client.admin.internal.DataRisks;
 import io.pbft.cli.probe.MarginWarning;
 import io.pbft.cli.support.Failures;
 import io.pbft.cli.support.RiskOptions;
 import io.pbft.client.admin.AdminException;
+import io.pbft.client.admin.internal.DataRisks;
 import io.pbft.client.admin.internal.Reconfiguration;
 import io.pbft.crypto.PublicKey;
 import io.pbft.protocol.ClusterConfig;
@@ -147,7 +147,8 @@ final class MemberChange {
     }
 
     void confirmLedgerGaps(int leavingId, RiskOptions risks) {
-        risks.confirm(new DataRisks(session).ofRemoval(reconfiguration.currentConfig(), List.of(leavingId), risks::note));
+        risks.confirm(
+                new DataRisks(session).ofRemoval(reconfiguration.currentConfig(), List.of(leavingId), risks::note));
     }
 
     void move(int id, String host, int port, RiskOptions risks) {

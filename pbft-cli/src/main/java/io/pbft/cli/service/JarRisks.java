@@ -6,15 +6,11 @@ import io.pbft.client.admin.internal.DataRisks;
 import io.pbft.crypto.Digest;
 import io.pbft.protocol.Quorum;
 import io.pbft.protocol.governance.Action;
-import io.pbft.protocol.membership.Feature;
 import io.pbft.protocol.membership.FeatureLevel;
-import io.pbft.protocol.membership.JarRules;
 import io.pbft.protocol.membership.ServiceReport;
 import io.pbft.protocol.membership.ServiceReport.Entry;
 import io.pbft.protocol.service.WorkLimits;
-import io.pbft.protocol.service.rules.JarBehavior;
 import java.util.ArrayList;
-import java.util.Collections;
 import java.util.List;
 import java.util.OptionalInt;
 
@@ -61,8 +57,9 @@ public final class JarRisks {
             risks.add("The activation turns the confirmation of outcomes back on, which delays every reply."
                     + " To keep it off, pass --no-confirm-outcomes.");
         }
-        OptionalInt level =
-                before.isMissingNode() ? OptionalInt.empty() : OptionalInt.of(before.path("level").asInt());
+        OptionalInt level = before.isMissingNode()
+                ? OptionalInt.empty()
+                : OptionalInt.of(before.path("level").asInt());
         risks.addAll(DataRisks.ofActivation(change, wasOptedOut, level, featureLevel(config)));
         return risks;
     }

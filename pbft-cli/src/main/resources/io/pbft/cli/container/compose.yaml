@@ -13,7 +13,7 @@ x-container: &container
 x-replica: &replica
   <<: *container
   # On an empty volume, the replica waits for "pbft provision".
-  command: [replica, --supervised, --strict, --await-provisioning, --listen=0.0.0.0, "--admin=0.0.0.0:9700"]
+  command: [replica, --supervised, --await-provisioning, --listen=0.0.0.0, "--admin=0.0.0.0:9700"]
   mem_limit: 1g
   restart: unless-stopped
   stop_grace_period: 30s

@@ -39,7 +39,7 @@ spec:
         - name: replica
           image: "@IMAGE@"
           # On an empty volume, the replica waits for "pbft provision".
-          args: [replica, --supervised, --strict, --await-provisioning, --listen=0.0.0.0, "--admin=0.0.0.0:9700"]
+          args: [replica, --supervised, --await-provisioning, --listen=0.0.0.0, "--admin=0.0.0.0:9700"]
           env:
             - {name: PBFT_PACK, value: /etc/pbft/pack}
           ports:

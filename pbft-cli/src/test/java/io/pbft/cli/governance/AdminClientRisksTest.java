@@ -10,13 +10,13 @@ import io.pbft.client.admin.AdminClient;
 import io.pbft.client.admin.AdminException;
 import io.pbft.protocol.ClusterConfig.ReplicaInfo;
 import io.pbft.protocol.ProtocolParameters;
-import io.pbft.protocol.membership.Change.Approval;
 import io.pbft.protocol.governance.Proposal;
+import io.pbft.protocol.membership.Change.Approval;
+import io.pbft.replica.kv.KvStateMachine;
 import io.pbft.replica.ledger.LedgerLayout;
 import io.pbft.replica.ledger.PruneMark;
 import io.pbft.replica.ledger.files.DiskLedgerFiles;
 import io.pbft.replica.server.NewCluster;
-import io.pbft.replica.kv.KvStateMachine;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -56,7 +56,8 @@ class AdminClientRisksTest {
     @Test
     void submitterMustAcceptThePossibleLossOfLedgerEntries() throws Exception {
         try (FourFounders cluster = new FourFounders(dir);
-                AdminClient admin = new OrganizationDirectory(new ClusterDirectory(cluster.orgs.dir("acme"))).connect()) {
+                AdminClient admin =
+                        new OrganizationDirectory(new ClusterDirectory(cluster.orgs.dir("acme"))).connect()) {
             Consortium orgs = cluster.orgs;
             Path file = orgs.propose("acme", "member replace 3 --public-key " + ClusterDirectory.placeholderKey());
             Proposal proposal = AwaitedProposal.read(file);

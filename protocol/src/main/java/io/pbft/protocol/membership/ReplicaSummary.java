@@ -21,7 +21,8 @@ import java.util.TreeMap;
  * @param serviceReport the active services, and the pinned jars that the replica holds
  * @param ledger the state of its ledger, if it reports one
  */
-public record ReplicaSummary(boolean serving, Map<String, List<Integer>> services, ServiceReport serviceReport, Optional<Ledger> ledger) {
+public record ReplicaSummary(
+        boolean serving, Map<String, List<Integer>> services, ServiceReport serviceReport, Optional<Ledger> ledger) {
     private static final byte QUERY_CODE = 64;
     private static final byte REPLY_CODE = 65;
     private static final int HEADER_BYTES = 1 + Long.BYTES;

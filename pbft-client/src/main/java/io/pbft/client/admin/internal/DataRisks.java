@@ -139,7 +139,9 @@ public final class DataRisks {
         return ofActivation(
                 change,
                 rules.filter(JarRules::isOptedOut).isPresent(),
-                active.isEmpty() ? OptionalInt.empty() : OptionalInt.of(rules.map(JarRules::level).orElse(0)),
+                active.isEmpty()
+                        ? OptionalInt.empty()
+                        : OptionalInt.of(rules.map(JarRules::level).orElse(0)),
                 jars.featureLevel());
     }
 

@@ -53,7 +53,8 @@ public final class JarChanges {
     }
 
     Optional<JarRules> rules(Entry service) {
-        return ServiceReport.confirmedRules(reports(), service, activeConfig.quorum().weak());
+        return ServiceReport.confirmedRules(
+                reports(), service, activeConfig.quorum().weak());
     }
 
     public Action.ChangeJar activation(JarVersion jar) {

@@ -51,10 +51,7 @@ class DataRisksTest {
     /** @param rounds the length of each replica's ledger in each probe. The last round repeats */
     private List<String> risks(List<List<Long>> rounds) {
         return DataRisks.ofRemoval(
-                CLUSTER,
-                List.of(3),
-                cluster -> reports(rounds.get(Math.min(probes++, rounds.size() - 1))),
-                notes::add);
+                CLUSTER, List.of(3), cluster -> reports(rounds.get(Math.min(probes++, rounds.size() - 1))), notes::add);
     }
 
     private static Map<Integer, ReplicaSummary> reports(List<Long> lengths) {
