@@ -22,7 +22,7 @@ interface ReplyGroupMember {
     /** The size of the largest group frame, which is a member number and a reply. */
     int FRAME_BYTES_MAX = Long.BYTES + REPLY_BYTES_MAX;
 
-    /** Permits a member to forward requests. Release 0.4.0 ignores it as a reply to the unknown member -1. */
+    /** Permits a member to forward requests. */
     Bytes JOINED = Bytes.fromHex("ffffffffffffffff01");
 
     /** The role of a connection that can never belong to a group. */

@@ -234,17 +234,16 @@ class CharterClusterTest {
     }
 
     @Test
-    void runningClusterAdoptsACharter() {
+    void runningClusterAdoptsACharterWhileAReplicaIsOffline() {
         ClusterConfig original = NewCluster.local(4).in(directory);
         List<Organization> organizations = List.of(
                 new Organization(0, "a", key("a"), key("a operator"), List.of(0, 1)),
                 new Organization(1, "b", key("b"), key("b operator"), List.of(2, 3)));
         IntStream.range(0, 3).forEach(id -> start(original, id));
         admin = AdminClient.fromDirectory(directory);
-        assertFails(Reason.UNSAFE, "replicas [3] are offline", () -> admin.adoptCharter(2, organizations));
-        start(original, 3);
 
         admin.adoptCharter(2, organizations);
+        start(original, 3);
         connect(original, "a operator");
         assertThat(submit(propose(new Action.SetKeys("a", key("a"), key("rotated"))), "ab")
                         .pending())

@@ -69,7 +69,7 @@ public final class PackCommand implements Callable<Integer> {
                     + " earlier votes when it starts from a new pack. After a lost disk, start it with --rejoin."));
         }
         ReplicaPack.write(target, directory, cluster, id);
-        // Earlier releases could pack from a read-only directory.
+        // The directory may be read-only.
         if (!Files.exists(marker) && Files.isWritable(directory.replicaDirectory(id))) {
             DurableFile.createMarker(marker);
         }

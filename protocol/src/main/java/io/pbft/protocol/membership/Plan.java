@@ -28,8 +28,8 @@ import java.util.Optional;
  * @param replicas the members, in ascending ID order
  * @param firstPrimary the ID of the first primary
  * @param validUntilMillis the agreed time at which the plan expires, in milliseconds since 1970
- * @param recovery the settings of proactive recovery, which releases up to 0.2.0 cannot decode if it is enabled
- * @param charter the organizations that govern the era, which releases up to 0.3.0 cannot decode if it exists
+ * @param recovery the settings of proactive recovery
+ * @param charter the organizations that govern the era, if it has a charter
  * @param proposal the proposal from which this plan was derived. The plan then needs no separate approvals, and
  *     {@code validUntilMillis} is the time of its adoption
  */

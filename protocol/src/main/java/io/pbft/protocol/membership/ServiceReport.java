@@ -21,11 +21,11 @@ import java.util.stream.Stream;
  * @param active the services that have versions, as of the replica's last executed operation
  * @param jars the pinned jars that the replica holds, except those of past versions
  * @param hostsJars whether the replica's state machine can run pinned jars
- * @param withoutLimits the services whose active pinned jar has no work limits. Releases before 0.6.0 report none
+ * @param withoutLimits the services whose active pinned jar has no work limits
  * @param conditions the suspensions, failed timers and table changes, from feature level 5 on
- * @param rules the rules of each service whose pinned jar has work limits. Releases before 0.7.0 report none
+ * @param rules the rules of each service whose pinned jar has work limits
  * @param classPath the services other than pinned jars, with "" for the unnamed one, or none if they are unknown
- * @param platform the Java release and the version of its time zone data, or "" before release 0.8.0
+ * @param platform the Java release and the version of its time zone data, or "" if they are unknown
  */
 @JsonIgnoreProperties(ignoreUnknown = true)
 public record ServiceReport(
@@ -37,7 +37,7 @@ public record ServiceReport(
         Map<String, JarRules> rules,
         List<String> classPath,
         String platform) {
-    /** The report of a release before 0.5.0. */
+    /** The report of a replica that names no services. */
     public static final ServiceReport NONE = new ServiceReport(List.of(), List.of(), false);
 
     public static final String PINNED = "pinned";

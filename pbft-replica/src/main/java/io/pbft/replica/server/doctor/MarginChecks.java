@@ -20,7 +20,7 @@ final class MarginChecks {
                 .toList();
     }
 
-    /** Evidence cannot be verified here if it is too large for a status, from an earlier era, or held by an older release. */
+    /** Evidence cannot be verified here if it is too large for a status or from an earlier era. */
     private static Optional<Finding> equivocation(Quorum quorum, Verdict verdict, List<ProbeResult> running) {
         boolean isProven = verdict.kind() == Verdict.Kind.PROVEN_FAULTY;
         List<Integer> holders = isProven
