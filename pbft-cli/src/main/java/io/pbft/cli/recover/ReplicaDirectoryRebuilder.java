@@ -1,5 +1,6 @@
 package io.pbft.cli.recover;
 
+import io.pbft.checkpoint.io.Directories;
 import io.pbft.crypto.Bytes;
 import io.pbft.crypto.KeyFiles;
 import io.pbft.crypto.io.DurableFiles;
@@ -11,17 +12,13 @@ import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.DirectoryIteratorException;
 import java.nio.file.DirectoryStream;
-import java.nio.file.FileVisitResult;
 import java.nio.file.Files;
 import java.nio.file.LinkOption;
 import java.nio.file.Path;
-import java.nio.file.SimpleFileVisitor;
-import java.nio.file.attribute.BasicFileAttributes;
 import java.nio.file.attribute.PosixFileAttributeView;
 import java.nio.file.attribute.PosixFileAttributes;
 import java.util.ArrayList;
 import java.util.List;
-import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -53,7 +50,7 @@ record ReplicaDirectoryRebuilder(Path path, int id, long prunedEntries) {
         forEach(path, QUARANTINE_PREFIX + "*", quarantine -> {
             if (Files.isDirectory(quarantine, LinkOption.NOFOLLOW_LINKS)) {
                 try {
-                    forEach(quarantine, ownFilesGlob, ReplicaDirectoryRebuilder::deleteTree);
+                    forEach(quarantine, ownFilesGlob, Directories::delete);
                     if (isEmpty(quarantine)) {
                         Files.delete(quarantine);
                     }
@@ -160,25 +157,5 @@ record ReplicaDirectoryRebuilder(Path path, int id, long prunedEntries) {
         try (DirectoryStream<Path> entries = Files.newDirectoryStream(directory)) {
             return !entries.iterator().hasNext();
         }
-    }
-
-    private static void deleteTree(Path root) throws IOException {
-        Files.walkFileTree(root, new SimpleFileVisitor<>() {
-            @Override
-            public FileVisitResult visitFile(Path file, BasicFileAttributes attributes) throws IOException {
-                Files.delete(file);
-                return FileVisitResult.CONTINUE;
-            }
-
-            @Override
-            public FileVisitResult postVisitDirectory(Path directory, @Nullable IOException failure)
-                    throws IOException {
-                if (failure != null) {
-                    throw failure;
-                }
-                Files.delete(directory);
-                return FileVisitResult.CONTINUE;
-            }
-        });
     }
 }
