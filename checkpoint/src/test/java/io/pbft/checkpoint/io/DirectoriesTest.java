@@ -17,7 +17,8 @@ class DirectoriesTest {
     void deleteRemovesLinksButNotTheirTargets(@TempDir Path temp) throws IOException {
         Path outside = Files.createDirectory(temp.resolve("outside"));
         Path kept = Files.createFile(outside.resolve("kept"));
-        Files.createSymbolicLink(Files.createDirectories(temp.resolve("tree/inner")).resolve("link"), outside);
+        Files.createSymbolicLink(
+                Files.createDirectories(temp.resolve("tree/inner")).resolve("link"), outside);
         Files.createSymbolicLink(temp.resolve("link"), outside);
         Files.createSymbolicLink(temp.resolve("dangling"), temp.resolve("absent"));
 

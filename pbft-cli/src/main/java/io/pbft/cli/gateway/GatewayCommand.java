@@ -7,6 +7,7 @@ import io.pbft.cli.kv.ClientOptions;
 import io.pbft.cli.support.HostPort;
 import io.pbft.cli.support.ServerToken;
 import io.pbft.cli.support.ShutdownSignal;
+import io.pbft.cli.text.Durations;
 import io.pbft.client.ClientConfig;
 import io.pbft.client.PbftClient;
 import io.pbft.crypto.NativeProvider;
@@ -29,7 +30,6 @@ import java.nio.file.attribute.PosixFilePermissions;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.Locale;
 import java.util.Optional;
 import java.util.concurrent.Callable;
 import java.util.concurrent.CompletableFuture;
@@ -132,7 +132,7 @@ public final class GatewayCommand implements Callable<Integer> {
         Gateway.Settings settings = new Gateway.Settings(
                 identity.clusterDirectory().configFile(),
                 data.orElse(standard),
-                keyRetention(),
+                Durations.parse("--key-retention", keyRetention, "1m", "99999d"),
                 earlierKeys,
                 TRANSFER_TIMEOUT.plus(timeout.multipliedBy(2)));
         // Two gateways of one client would not see each other's keys, so the default directory is locked as well.
@@ -190,14 +190,6 @@ public final class GatewayCommand implements Callable<Integer> {
                             + " key and directory, and must not receive retries of the other's requests",
                     e);
         }
-    }
-
-    private Duration keyRetention() {
-        if (!keyRetention.matches("[1-9][0-9]{0,4}[mhd]")) {
-            throw CliException.usage(
-                    "--key-retention: expected a value such as 30m, 24h or 7d, found \"" + keyRetention + "\"");
-        }
-        return Duration.parse((keyRetention.endsWith("d") ? "P" : "PT") + keyRetention.toUpperCase(Locale.ROOT));
     }
 
     private Access access(Optional<SSLContext> tls, ServerToken token) {
