@@ -35,8 +35,14 @@ final class AttackLoader extends ClassLoader implements Consumer<String> {
             "(java/lang/System.(nanoTime|currentTimeMillis)|java/time/\\w+.now)\\(.*|java/util/Date.<init>\\(\\)V");
     private static final Pattern SLEEP_METHODS = Pattern.compile("java/(lang/Thread|util/concurrent/TimeUnit).sleep");
     private static final Pattern EXIT_METHODS = Pattern.compile("java/lang/(System|Runtime).(exit|halt)");
-    private static final Pattern THREAD_METHODS = Pattern.compile("java/(lang/Thread.start\\w*|util/Timer.schedule\\w*"
-            + "|util/concurrent/(Executors.new\\w+|CompletableFuture.(\\w+Async|delayedExecutor)))");
+
+    /** Includes constructors, because every subclass calls one, whereas its other calls name only the subclass. */
+    private static final Pattern THREAD_METHODS = Pattern.compile(
+            "java/lang/Thread.(<init>|start\\w*|ofPlatform|ofVirtual)"
+                    + "|java/util/(Timer.<init>|(Arrays|stream/\\w+).parallel\\w*)|.*\\.parallelStream"
+                    + "|java/util/concurrent/(Executors.new\\w+|Completable\\w+.(\\w+Async|\\w+Executor|\\w+Timeout)"
+                    + "|CompletionStage.\\w+Async|(ForkJoin|Recursive|CountedCompleter|SubmissionPublisher|\\w*ThreadPool).*)");
+
     private static final String API_PACKAGE = "io/pbft/simulator/adversary/";
     private static final String NAME = "attack";
 
@@ -164,10 +170,7 @@ final class AttackLoader extends ClassLoader implements Consumer<String> {
                 forbid(type, method, next, call.owner + "." + call.name, call.desc);
             } else if (next instanceof InvokeDynamicInsnNode lambda
                     && lambda.bsmArgs.length > 1
-                    && lambda.bsmArgs[1] instanceof Handle target
-                    && EXIT_METHODS
-                            .matcher(target.getOwner() + "." + target.getName())
-                            .matches()) {
+                    && lambda.bsmArgs[1] instanceof Handle target) {
                 forbid(type, method, next, target.getOwner() + "." + target.getName(), target.getDesc());
             } else if (isControl
                     && next instanceof FieldInsnNode field
