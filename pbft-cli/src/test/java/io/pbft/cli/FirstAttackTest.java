@@ -2,6 +2,7 @@ package io.pbft.cli;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import com.fasterxml.jackson.databind.ObjectMapper;
 import io.pbft.support.Exit;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -13,6 +14,8 @@ import java.util.regex.Pattern;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 
 /** Follows the tutorial "Your first attack". */
 class FirstAttackTest {
@@ -65,6 +68,22 @@ class FirstAttackTest {
                 .contains("Idle.java acted in 0 of 2 seeds, so the campaign is inconclusive")
                 .contains("--crash 1@0ms acted in 2 of 2 seeds");
         assertThat(run.err()).contains("only the last --seeds");
+        assertThat(run.exit()).isEqualTo(Exit.INCONCLUSIVE);
+    }
+
+    @ParameterizedTest
+    @CsvSource({
+        "sim, 0, ok, 0",
+        "sim, 1, inconclusive, 3",
+        "sim campaign --seeds 1..2 --plain, 0, ok, 0",
+        "sim campaign --seeds 1..2 --plain, 1, inconclusive, 3"
+    })
+    void simulationPassesOnlyIfItsFaultActs(String command, int replica, String verdict, int exit) throws IOException {
+        String line = command + " --ops 6 --json --byzantine " + replica + "=equivocate";
+        CommandRun run = CommandRun.of((Object[]) line.split(" "));
+        assertThat(new ObjectMapper().readTree(run.out()).path("verdict").asText())
+                .isEqualTo(verdict);
+        assertThat(run.exit()).isEqualTo(exit);
     }
 
     private CommandRun run(String command) {

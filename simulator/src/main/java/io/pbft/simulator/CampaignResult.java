@@ -59,6 +59,13 @@ public final class CampaignResult {
         return count("ok") == count("seeds");
     }
 
+    /** Returns whether every seed passed, but a fault that the user requested acted in none. */
+    public boolean isInconclusive() {
+        return allPassed()
+                && counts.entrySet().stream()
+                        .anyMatch(count -> count.getKey().startsWith(ACTED) && count.getValue() == 0);
+    }
+
     /** Returns the rare code paths that no seed reached. See {@link CoverageProbes}. */
     List<String> probesNeverHit() {
         return CoverageProbes.probesNotHit(probeHits.keySet());
@@ -66,6 +73,7 @@ public final class CampaignResult {
 
     public ObjectNode toJson() {
         ObjectNode json = JsonNodeFactory.instance.objectNode();
+        json.put("verdict", isInconclusive() ? "inconclusive" : allPassed() ? "ok" : "failed");
         ObjectNode sums = json.putObject("counts");
         counts.forEach(sums::put);
         ArrayNode failed = json.putArray("failures");

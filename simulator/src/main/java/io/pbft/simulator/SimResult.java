@@ -51,7 +51,7 @@ public record SimResult(
         List<FaultPlan.FiredFault> firedFaults,
         RunEvents runEvents,
         String trace) {
-    /** The overall outcome of a run. */
+    /** The outcome of the checks. A run that passes them may still be {@linkplain #isInconclusive inconclusive}. */
     public enum Verdict {
         OK("ok"),
         SAFETY("safety"),
@@ -76,6 +76,11 @@ public record SimResult(
         firedFaults = List.copyOf(firedFaults);
     }
 
+    /** Returns whether no check failed, but a fault of the run never acted and was therefore not tested. */
+    public boolean isInconclusive() {
+        return verdict == Verdict.OK && !runEvents.faults().stream().allMatch(RequestedFault::acted);
+    }
+
     /** Returns the command that reproduces this run. */
     public String reproduceCommand() {
         return "./pbft sim " + options.toCommandLine();
@@ -92,7 +97,7 @@ public record SimResult(
         json.put("seed", options.seed());
         json.put("replicas", options.replicas());
         json.put("f", options.quorum().faulty());
-        json.put("verdict", verdict.label());
+        json.put("verdict", isInconclusive() ? "inconclusive" : verdict.label());
         ArrayNode found = json.putArray("violations");
         for (ViolationCollector.Violation violation : violations) {
             ObjectNode entry = found.addObject();

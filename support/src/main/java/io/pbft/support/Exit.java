@@ -13,6 +13,9 @@ public final class Exit {
     /** The cluster is unreachable, or the command timed out with an unknown outcome. */
     public static final int UNREACHABLE = 3;
 
+    /** No check of a simulation failed, but a requested fault never acted. */
+    public static final int INCONCLUSIVE = 3;
+
     /** The operation of {@code pbft call} was not executed and never will be, so it is safe to repeat. */
     public static final int NOT_EXECUTED = 4;
 

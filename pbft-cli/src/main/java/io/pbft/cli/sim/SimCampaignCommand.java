@@ -1,10 +1,10 @@
 package io.pbft.cli.sim;
 
+import com.fasterxml.jackson.databind.node.ObjectNode;
 import io.pbft.simulator.Campaign;
 import io.pbft.simulator.CampaignOptions;
 import io.pbft.simulator.CampaignResult;
 import io.pbft.support.CliException;
-import io.pbft.support.Exit;
 import io.pbft.support.text.Json;
 import java.io.PrintStream;
 import java.nio.charset.StandardCharsets;
@@ -22,7 +22,8 @@ import picocli.CommandLine.Spec;
         name = "campaign",
         description = {
             "Simulate many seeds, each with different random faults.",
-            "One seed in a hundred runs twice to check determinism. Exits with 1 if any seed fails."
+            "One seed in a hundred runs twice to check determinism. Exits with 1 if any seed fails, and with 3 if a"
+                    + " requested fault acted in no seed."
         },
         customSynopsis = "pbft sim campaign [--seeds A..B] [--shard K/M] [--threads N] [--plain] [--more-than-f]"
                 + " [OPTIONS of sim]",
@@ -67,7 +68,8 @@ final class SimCampaignCommand implements Callable<Integer> {
                 service.runner(options.baseOptions().parties().sortedNames()));
         JarFindings findings = service.examine(options.baseOptions(), result.allPassed());
         if (options.baseOptions().output().json()) {
-            Json.print(spec.commandLine().getOut(), findings.addTo(result.toJson()));
+            ObjectNode json = findings.addTo(result.toJson());
+            Json.print(spec.commandLine().getOut(), findings.passed() ? json : json.put("verdict", "failed"));
         } else {
             long stalled = result.count("stalled");
             spec.commandLine()
@@ -79,6 +81,6 @@ final class SimCampaignCommand implements Callable<Integer> {
             result.describeActions().forEach(spec.commandLine().getOut()::println);
             findings.print(spec.commandLine().getOut(), spec.commandLine().getErr());
         }
-        return result.allPassed() && findings.passed() ? Exit.OK : Exit.NEGATIVE_RESULT;
+        return SimCommand.exitCode(result.allPassed() && findings.passed(), result.isInconclusive());
     }
 }

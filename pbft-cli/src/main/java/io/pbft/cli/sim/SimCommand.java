@@ -34,7 +34,7 @@ import picocli.CommandLine.Spec;
         description = {
             "Simulate a cluster with injected faults, in virtual time.",
             "The same seed and options give the same run, byte for byte, on every machine. Exits with 1 if a check"
-                    + " failed."
+                    + " failed, and with 3 if the run is inconclusive because a requested fault never acted."
         },
         customSynopsis = {"pbft sim [OPTIONS]", "pbft sim campaign --seeds A..B [--shard K/M] [OPTIONS]"},
         subcommands = {SimCampaignCommand.class, SimAttackCommand.class, SimScaleCommand.class},
@@ -70,7 +70,7 @@ import picocli.CommandLine.Spec;
             "  --configure T=FIELD=NUMBER[,...]      while all replicas are stopped",
             "Administration:",
             "  --administrators N                    half of them must sign each change",
-            "  --administrators-after SEQ            no administrators until SEQ",
+            "  --administrators-after SEQ            protocol version 1 until SEQ",
             "  --add-client J@T --revoke-client J@T --change-rights J@T",
             "  --rotate-client J@T --rotate-administrator K@T     key rotation",
             "  --set-quota C@T                       with a workload that uses timers",
@@ -178,7 +178,11 @@ public final class SimCommand implements Callable<Integer> {
             findings.print(out, spec.commandLine().getErr());
         }
         out.flush();
-        return !failed && findings.passed() ? Exit.OK : Exit.NEGATIVE_RESULT;
+        return exitCode(!failed && findings.passed(), result.isInconclusive());
+    }
+
+    static int exitCode(boolean passed, boolean inconclusive) {
+        return !passed ? Exit.NEGATIVE_RESULT : inconclusive ? Exit.INCONCLUSIVE : Exit.OK;
     }
 
     private Optional<MinimizedRun> minimize(SimResult failed) {

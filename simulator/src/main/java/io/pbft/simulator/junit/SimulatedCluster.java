@@ -318,12 +318,18 @@ public final class SimulatedCluster {
     /**
      * Runs once with the options from a failure message, or with any other options of {@code pbft sim}.
      *
-     * @throws AssertionError if the run fails
+     * @throws AssertionError if the run fails, or if one of your attacks never acts. Other faults need not act, because
+     *     a failure message lists all faults that its seed generated
      */
     public void replay(String options) {
         SimResult result = run(SimOptions.parse(OptionText.words(options)));
         if (result.verdict() != SimResult.Verdict.OK || isStalledByAttack(result)) {
             throw new AssertionError(describe(result));
+        }
+        for (RequestedFault fault : result.runEvents().faults()) {
+            if (!fault.acted() && result.options().userAttacks().stream().anyMatch(fault.option()::contains)) {
+                throw new AssertionError("inconclusive: " + fault.describe());
+            }
         }
     }
 

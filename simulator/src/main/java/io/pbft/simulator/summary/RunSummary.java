@@ -45,12 +45,12 @@ public final class RunSummary {
         RunEvents events = result.runEvents();
         if (result.verdict() != SimResult.Verdict.OK) {
             return result.verdict().label() + " violated";
+        } else if (result.isInconclusive()) {
+            return "inconclusive";
         } else if (!events.forkedHistories().isEmpty()) {
             return "forked";
-        } else if (events.stalled()) {
-            return "stalled";
         }
-        return events.faults().stream().allMatch(RequestedFault::acted) ? "ok" : "inconclusive";
+        return events.stalled() ? "stalled" : "ok";
     }
 
     public static String headline(SimResult result) {

@@ -95,6 +95,13 @@ class SimulatedAttackTest {
     }
 
     @Test
+    void replayFailsIfAnAttackNeverActsButToleratesOtherIdleFaults() {
+        cluster.replay("--ops 4 --byzantine 1=equivocate");
+        assertThatThrownBy(() -> cluster.replay("--ops 4 --byzantine 0=" + Idle.class.getName() + ".class"))
+                .hasMessageContainingAll("inconclusive", "Idle.class never acted");
+    }
+
+    @Test
     void exceptionNamesTheLineOfTheClass() {
         assertThatThrownBy(() -> cluster.byzantine(0, Broken.class).check(1, 2))
                 .hasMessageMatching("(?s)seed 1: SimulatedAttackTest.java:\\d+: the attack threw .*broken.*");

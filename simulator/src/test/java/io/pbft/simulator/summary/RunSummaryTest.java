@@ -57,7 +57,7 @@ class RunSummaryTest {
                 .startsWith("inconclusive: ")
                 .containsOnlyOnce("never acted")
                 .contains("never acted, because " + reason, "Try: pbft sim --");
-        assertThat(result.toJson().path("verdict").asText()).isEqualTo("ok");
+        assertThat(result.toJson().path("verdict").asText()).isEqualTo("inconclusive");
         assertThat(result.toJson().path("requestedFaults").findValuesAsText("reason"))
                 .singleElement()
                 .asString()
