@@ -11,7 +11,6 @@ import io.pbft.simulator.node.ReplicaNode;
 import io.pbft.simulator.node.World;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.Map;
 import java.util.Optional;
 
 /** Injects the node faults in a run's options at their scheduled times. Not thread-safe. */
@@ -265,17 +264,14 @@ final class FaultSchedule {
     }
 
     private static Config withSettings(Config config, NodeFault fault, long after) {
-        Map<String, Integer> settings = fault.settings();
-        int registered = settings.getOrDefault(NodeFault.CLIENTS_SETTING, config.clients());
-        settings.remove(NodeFault.CLIENTS_SETTING);
-        ProtocolParameters parameters = ParameterFields.withOverrides(config.parameters(), settings);
+        ProtocolParameters parameters = ParameterFields.withOverrides(config.parameters(), fault.settings());
         List<ExecutionParameters> parameterHistory = new ArrayList<>(config.terms());
-        boolean inState = config.founders().requiredApprovals() > 0;
-        ExecutionParameters next = ExecutionParameters.of(after, inState ? 0 : registered, parameters);
+        ExecutionParameters next = ExecutionParameters.of(after, 0, parameters);
         if (!parameterHistory.get(parameterHistory.size() - 1).hasSameValues(next)) {
             parameterHistory.add(next);
         }
-        return new Config(config.self(), config.quorum(), registered, parameters, parameterHistory, config.founders());
+        return new Config(
+                config.self(), config.quorum(), config.clients(), parameters, parameterHistory, config.founders());
     }
 
     private void traceFault(NodeFault fault, String name) {

@@ -19,7 +19,7 @@ import java.util.stream.Stream;
 /**
  * Combines the faults of one seed in five with a random subset of the optional features and the rarer faults: a ledger,
  * quotas, proactive recovery, a trusted replica, diverged states, a lost journal and altered transition proofs. Most of
- * these runs have administrators and several eras, and some follow {@link BoundaryScenario}. The choices come from a
+ * these runs have administrative changes and several eras, and some follow {@link BoundaryScenario}. The choices come from a
  * separate random stream, so the other seeds are unaffected. For every seed, it also chooses the feature level and whether
  * replicas confirm outcomes. Not thread-safe.
  */

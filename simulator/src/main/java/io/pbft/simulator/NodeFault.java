@@ -223,9 +223,6 @@ public record NodeFault(Kind kind, int targetId, long atMicros, long untilMicros
         }
     }
 
-    /** The only field of {@link Kind#CONFIGURE} that is not a protocol parameter. */
-    static final String CLIENTS_SETTING = "clients";
-
     NodeFault(Kind kind, int targetId, long atMicros, long untilMicros) {
         this(kind, targetId, atMicros, untilMicros, "");
     }
@@ -273,14 +270,14 @@ public record NodeFault(Kind kind, int targetId, long atMicros, long untilMicros
         for (String field : argument.split(",", -1)) {
             int equals = field.indexOf('=');
             String name = equals < 0 ? field : field.substring(0, equals);
-            if (equals < 0 || !(name.equals(CLIENTS_SETTING) || ParameterFields.isFieldName(name))) {
+            if (equals < 0 || !ParameterFields.isFieldName(name)) {
                 throw new OptionError(
                         kind.option,
-                        kind.syntax() + ", a field " + CLIENTS_SETTING + " or one of those of --parameters",
+                        kind.syntax() + " with only fields of --parameters (replace clients=N with --add-client)",
                         field);
             }
-            int max = name.equals(CLIENTS_SETTING) ? CLIENTS_MAX : ParameterFields.VALUE_MAX;
-            settings.put(name, OptionText.parseInt(kind.option, field.substring(equals + 1), 0, max));
+            settings.put(
+                    name, OptionText.parseInt(kind.option, field.substring(equals + 1), 0, ParameterFields.VALUE_MAX));
         }
         return settings;
     }

@@ -149,17 +149,15 @@ final class OperatorActionGenerator {
         }
     }
 
-    /** Stops or crashes all replicas, and restarts them with different parameters and possibly more clients. */
+    /** Stops or crashes all replicas, and restarts them with different parameters. */
     void addOfflineReconfiguration() {
         long at = randomTime();
         NodeFault.Kind end = chance(50) ? NodeFault.Kind.STOP : NodeFault.Kind.CRASH;
         for (int replica = 0; replica < replicas; replica++) {
             options.addFault(end, replica, at);
         }
-        String settings = "sessionWindow=" + random.between(4, 64)
-                + ",sessionsPerClient=" + random.between(2, 8)
-                + "," + NodeFault.CLIENTS_SETTING + "=" + (options.clients + random.between(0, 5));
-        options.addFault(NodeFault.Kind.CONFIGURE, 0, at + 1_000, settings);
+        String settings = "sessionWindow=" + random.between(4, 64) + ",sessionsPerClient=" + random.between(2, 8);
+        options.addFault(NodeFault.Kind.CONFIGURE, 0, at + random.between(1_000, 1_999), settings);
         for (int replica = 0; replica < replicas; replica++) {
             options.addFault(NodeFault.Kind.RESTART, replica, at + random.between(2_000, 200_000));
         }

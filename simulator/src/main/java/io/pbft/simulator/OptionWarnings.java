@@ -54,9 +54,6 @@ public final class OptionWarnings {
                     "--workload",
                     "--read-share"));
         }
-        if (options.administratorCount() == 0) {
-            warnings.addAll(ifTyped("has no effect without --administrators.", "--administrators-after"));
-        }
         int replicas = options.replicas() + options.spareReplicaCount();
         int preferred = options.parameters().preferredPrimary();
         if (preferred >= replicas && preferred != ProtocolParameters.NO_PREFERRED_PRIMARY) {

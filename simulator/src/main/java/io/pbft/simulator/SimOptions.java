@@ -28,8 +28,9 @@ import java.util.TreeSet;
  * @param spreadThresholdBytes the size from which clients spread requests to all replicas, or 0 for never
  * @param byzantineReplicas the behaviours of each Byzantine replica
  * @param byzantineClients the behaviours of each Byzantine client
- * @param administratorsMin see {@link #administratorCount}
- * @param adminActivationSeq the sequence number up to which a cluster with administrators runs version 1, or {@link
+ * @param administratorsMin the value of {@code --administrators}, or 0; see {@link #administratorCount} and {@link
+ *     #hasAdministration}
+ * @param adminActivationSeq the sequence number up to which the cluster runs protocol version 1, or {@link
  *     GenesisRegistry#NOT_ACTIVATED} to run it until the first administrative request
  * @param faults the scheduled node faults, in the order given
  * @param chosenFeatureLevel if empty, a single run has the newest level and a campaign varies it
@@ -154,14 +155,22 @@ public record SimOptions(
     }
 
     /**
-     * Returns the number of administrators, half of which must approve a change. If it is 0, the clients and their
-     * permissions never change. Under a charter, it is 1 for the operator who submits all proposals.
+     * Returns the number of administrators, half of which must approve a change. Every cluster has at least one. Under a
+     * charter, it is 1 for the operator who submits all proposals.
      */
     public int administratorCount() {
         return faults.stream()
-                .filter(fault -> fault.kind().needsAdministrators())
-                .mapToInt(fault -> fault.kind() == NodeFault.Kind.ROTATE_ADMINISTRATOR ? fault.targetId() + 1 : 1)
-                .reduce(Math.max(administratorsMin, spreadThresholdBytes > 0 || !parties.isEmpty() ? 1 : 0), Math::max);
+                .filter(fault -> fault.kind() == NodeFault.Kind.ROTATE_ADMINISTRATOR)
+                .mapToInt(fault -> fault.targetId() + 1)
+                .reduce(Math.max(1, administratorsMin), Math::max);
+    }
+
+    /** Returns whether an administrator connects to the cluster. If not, the clients and their permissions never change. */
+    public boolean hasAdministration() {
+        return administratorsMin > 0
+                || spreadThresholdBytes > 0
+                || !parties.isEmpty()
+                || faults.stream().anyMatch(fault -> fault.kind().needsAdministrators());
     }
 
     /** Returns the number of clients that are registered from the start. */
@@ -297,11 +306,6 @@ public record SimOptions(
         return net.latencyMaxMicros()
                 + (net.topology() == Topology.WAN5 ? Topology.oneWayMicrosMax() : 0)
                 + disk.latencyMaxMicros();
-    }
-
-    /** Returns the largest number of clients in any configuration of the run. */
-    public int clientsMax() {
-        return maxSetting(NodeFault.CLIENTS_SETTING, clients);
     }
 
     /** Returns the largest value of each parameter in any configuration of the run. */

@@ -61,7 +61,7 @@ public final class Simulation {
     private final List<ClientKeyThief> keyThieves = new ArrayList<>();
     private final ReplicaProcesses processes;
 
-    /** The administrators, if the run has any. */
+    /** The administrators, if they connect to the cluster. */
     private final Optional<AdministratorNode> administrators;
 
     private final boolean tooManyFaulty;
@@ -160,7 +160,7 @@ public final class Simulation {
     }
 
     private Optional<AdministratorNode> createAdministrators() {
-        if (!world.hasReplicatedRegistry()) {
+        if (!options.hasAdministration()) {
             return Optional.empty();
         }
         options.rotatedClients().forEach(client -> keyThieves.add(new ClientKeyThief(world, clients.get(client))));

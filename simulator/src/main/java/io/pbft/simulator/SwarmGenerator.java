@@ -63,7 +63,7 @@ public final class SwarmGenerator {
     /** The session window for a greedy client, equal to the number of requests that a replica queues per client. */
     private static final int GREEDY_SESSION_WINDOW = 4_096;
 
-    /** A behaviour that requires administrators. */
+    /** A behaviour that is selected together with administrative changes. */
     private static final String FORGE_REQUESTS_BEHAVIOUR = "own-keys";
 
     /** A behaviour that requires clients to spread requests. */
@@ -248,7 +248,7 @@ public final class SwarmGenerator {
         addOperatorActions();
         addSubscribers();
         addAdminChanges(style != Style.NETWORK);
-        if (style != Style.NETWORK && baseOptions.administratorCount() == 0 && options.clients > 1 && chance(5)) {
+        if (style != Style.NETWORK && !baseOptions.hasAdministration() && options.clients > 1 && chance(5)) {
             addGreedyClient();
         }
         addSpreadRequests(style != Style.NETWORK && chance(40));
@@ -289,9 +289,9 @@ public final class SwarmGenerator {
         }
     }
 
-    /** In runs with administrators, adds clients that spread requests and nodes that abuse this mechanism. */
+    /** In runs with administration, adds clients that spread requests and nodes that abuse this mechanism. */
     private void addSpreadRequests(boolean toSomeOnly) {
-        if (baseOptions.administratorCount() == 0) {
+        if (!baseOptions.hasAdministration()) {
             return;
         }
         if (chance(30)) {
@@ -311,9 +311,9 @@ public final class SwarmGenerator {
         }
     }
 
-    /** In runs with administrators, adds administrative changes and possibly a primary that forges client requests. */
+    /** In runs with administration, adds administrative changes and possibly a primary that forges client requests. */
     private void addAdminChanges(boolean withByzantine) {
-        if (baseOptions.administratorCount() == 0) {
+        if (!baseOptions.hasAdministration()) {
             return;
         }
         new OperatorActionGenerator(options, baseOptions.replicas(), faultPeriodMicros, this::randomBetween)

@@ -73,11 +73,7 @@ final class UserFaults {
                 .flatMap(ids -> ids)
                 .filter(id -> id < user.clients())
                 .reduce(-1, Math::max);
-        if (highest >= options.clients) {
-            options.clients = highest + 1;
-            // A generated configuration could omit the added clients.
-            removeGenerated(fault -> fault.kind() == Kind.CONFIGURE);
-        }
+        options.clients = Math.max(options.clients, highest + 1);
     }
 
     private void limitFaultyReplicas(boolean allowsExtraLostDisk) {

@@ -47,9 +47,14 @@ class CampaignTest {
     @Test
     void countsTheSeedsInWhichEachCheckWasActive() throws InterruptedException {
         CampaignResult result = run("--seeds 1..2 --plain --ops 6 --byzantine-client 0=replay");
-        assertThat(List.of("active calm", "active model", "active liveness", "level " + FeatureLevel.NEWEST))
+        assertThat(List.of(
+                        "active calm",
+                        "active model",
+                        "active liveness",
+                        "active access",
+                        "level " + FeatureLevel.NEWEST))
                 .allMatch(name -> result.count(name) == 2);
-        assertThat(List.of("active ledger", "active borders", "active access"))
+        assertThat(List.of("active ledger", "active borders"))
                 .allMatch(name -> result.toJson().path("counts").path(name).asLong(-1) == 0);
     }
 

@@ -90,7 +90,7 @@ class DiskFaultsTest {
     }
 
     @ParameterizedTest
-    @ValueSource(ints = {25, 27, 28})
+    @ValueSource(ints = {25, 26, 28})
     void misdirectedWritesPreventStartup(int seed) {
         SimResult result = run("--seed " + seed + " --misdirect-disk 1@50 --crash 1@200 --restart 1@300");
         ok(result);

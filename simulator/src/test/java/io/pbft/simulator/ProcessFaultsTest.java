@@ -55,7 +55,7 @@ class ProcessFaultsTest {
 
     @Test
     void offlineConfigurationRequiresAllReplicasStopped() {
-        String change = " --configure 250=sessionWindow=16,clients=9";
+        String change = " --configure 250=sessionWindow=16,sessionsPerClient=9";
         TracedRun refused = TracedRun.run("--seed 34" + change);
         assertReached(refused.result());
         assertThat(refused.events("configure", line -> text(line, "detail").startsWith("refused, a replica runs")))
@@ -65,7 +65,8 @@ class ProcessFaultsTest {
             all.append(" --stop ").append(i).append("@200 --restart ").append(i).append("@300");
         }
         TracedRun changed = ok(all.toString());
-        assertThat(changed.events("configure", line -> text(line, "detail").equals("sessionWindow=16,clients=9")))
+        assertThat(changed.events(
+                        "configure", line -> text(line, "detail").equals("sessionWindow=16,sessionsPerClient=9")))
                 .hasSize(1);
         assertThat(changed.result().replyCount()).isEqualTo(48);
     }

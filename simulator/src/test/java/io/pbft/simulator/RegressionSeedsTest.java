@@ -105,7 +105,7 @@ class RegressionSeedsTest {
                     + "--restart 1@1373004us --stop 0@1458133us --restart 0@1600550us --step-clock 1@790609us=1920s "
                     + "--step-clock 1@1250566us=-1920s --step-client-clock 2@231416us=-1823ms --restart-client "
                     + "2@231416us --crash 0@556374us --crash 1@556374us --crash 2@556374us --crash 3@556374us "
-                    + "--configure 557374us=sessionWindow=40,sessionsPerClient=3,clients=6 --restart 0@634579us "
+                    + "--configure 557374us=sessionWindow=40,sessionsPerClient=3 --restart 0@634579us "
                     + "--restart 1@722559us --restart 2@604240us --restart 3@634825us --rotate-administrator "
                     + "2@969854us --clock-skew 0=343 --clock-skew 2=240 --clock-drift 2090 --parameters "
                     + "batchOperationsMax=5,checkpointInterval=15,fairnessTimeoutMillis=1000,"
@@ -182,9 +182,9 @@ class RegressionSeedsTest {
             + " --step-clock 2@0=1800s --step-clock 3@0=1800s --step-clock 0@300=-1800s --step-clock 1@300=-1800s"
             + " --step-clock 2@300=-1800s --step-clock 3@300=-1800s";
 
-    /** The results of replayed operations depended on the number of clients registered at the time of the replay. */
-    private static final String ONE_CLIENT_MORE = "--seed 1 --crash 0@200 --crash 1@200 --crash 2@200 --crash 3@200"
-            + " --configure 250=clients=5 --restart 0@300 --restart 1@300 --restart 2@300 --restart 3@300";
+    /** The results of replayed operations depended on the configuration at the time of the replay. */
+    private static final String CHANGED_WHILE_DOWN = "--seed 1 --crash 0@200 --crash 1@200 --crash 2@200 --crash 3@200"
+            + " --configure 250=sessionWindow=5 --restart 0@300 --restart 1@300 --restart 2@300 --restart 3@300";
 
     /** A client whose clock was ahead started every session in the future and was always rejected. */
     private static final String CLIENT_AHEAD = "--seed 1 --step-client-clock 1@0=10s";
@@ -282,7 +282,7 @@ class RegressionSeedsTest {
                 arguments(PASSED_OVER_AND_FOUND, STATE_TRANSFER),
                 arguments(LATE_FOR_EVER, VIEW_CHANGE),
                 arguments(CLOCKS_SET_RIGHT, "fault STEP_CLOCK"),
-                arguments(ONE_CLIENT_MORE, "fault CONFIGURE"),
+                arguments(CHANGED_WHILE_DOWN, "fault CONFIGURE"),
                 arguments(CLIENT_AHEAD, "session ended: SESSION_IN_FUTURE"),
                 arguments(REFUSED_AND_RUN, "session ended: SESSION_IN_FUTURE"),
                 arguments(REFUSED_AT_THREE_TIMES, "session ended: SESSION_IN_FUTURE"),
@@ -325,8 +325,12 @@ class RegressionSeedsTest {
         assertExercised(Simulation.run(options, false), STATE_TRANSFER);
     }
 
-    /** These runs were recorded at feature level 3, and a different level changes their timing. */
+    /**
+     * These runs were recorded at feature level 3, and those without administrators with protocol version 1. A different
+     * level or version changes their timing.
+     */
     private static SimOptions recorded(String line) {
-        return SimOptions.parse(List.of(("--feature-level 3 " + line).split(" ")));
+        String version = line.contains("--administrators") ? "" : "--administrators-after asked ";
+        return SimOptions.parse(List.of(("--feature-level 3 " + version + line).split(" ")));
     }
 }

@@ -57,7 +57,7 @@ class SimOptionsTest {
                     .replace("TIME", "20ms")
                     .replace("FROM..TO", "20ms..30ms")
                     .replace("STEP", "-1500ms")
-                    .replace("FIELD=NUMBER[,FIELD=NUMBER...]", "window=64,clients=5");
+                    .replace("FIELD=NUMBER[,FIELD=NUMBER...]", "window=64,sessionWindow=5");
             SimOptions options = SimOptions.parse(List.of(kind.option(), value));
             assertThat(options.faults())
                     .singleElement()
@@ -79,7 +79,7 @@ class SimOptionsTest {
     @Test
     void computesClockOffsetsAndMaximumLimits() {
         SimOptions options = SimOptions.parse(List.of(("--clock-skew 1=50 --step-clock 1@100=2s --step-clock 1@300=-3s"
-                        + " --step-client-clock 1@100=1s --configure 100=sessionWindow=99,clients=9"
+                        + " --step-client-clock 1@100=1s --configure 100=sessionWindow=99,sessionsPerClient=9"
                         + " --configure 200=window=64")
                 .split(" ")));
         assertThat(options.clockAheadMillis(1, 99_999)).isEqualTo(50);
@@ -89,12 +89,13 @@ class SimOptionsTest {
         assertThat(options.clientClockAheadMillis(1, 100_000)).isEqualTo(1_000);
         assertThat(options.maxParameters().sessionWindow()).isEqualTo(99);
         assertThat(options.maxParameters().window()).isEqualTo(64);
-        assertThat(options.clientsMax()).isEqualTo(9);
+        assertThat(options.maxParameters().sessionsPerClient()).isEqualTo(9);
     }
 
     @Test
     void administrativeChangesImplyAdministrators() {
-        assertThat(SimOptions.defaults().administratorCount()).isZero();
+        assertThat(SimOptions.defaults().administratorCount()).isOne();
+        assertThat(SimOptions.defaults().hasAdministration()).isFalse();
         assertThat(SimOptions.parse(List.of("--administrators", "3")).administratorCount())
                 .isEqualTo(3);
         SimOptions options = SimOptions.parse(List.of(("--clients 5 --add-client 2@20 --add-client 3@10"

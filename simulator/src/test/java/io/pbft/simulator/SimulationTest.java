@@ -3,12 +3,41 @@ package io.pbft.simulator;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.fasterxml.jackson.databind.JsonNode;
+import io.pbft.replica.core.GenesisRegistry;
+import io.pbft.simulator.check.Check;
+import io.pbft.simulator.node.World;
 import java.util.List;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
 class SimulationTest {
+    @Test
+    void defaultRunHasTheRegistryOfANewCluster() {
+        GenesisRegistry genesis = new World(SimOptions.defaults(), false).genesis();
+        assertThat(genesis.hasAdministrators()).isTrue();
+        assertThat(genesis.activeAfterSeq()).isZero();
+        SimResult result = Simulation.run(SimOptions.parse(List.of("--byzantine", "0=own-keys")), false);
+        assertThat(result.violations()).isEmpty();
+        assertThat(result.isInconclusive()).isFalse();
+        assertThat(result.runEvents().activeChecks()).contains(Check.ACCESS);
+    }
+
+    /** All replicas crash below the first checkpoint, so they replay batches of both versions from their journals. */
+    @Test
+    void journalOfProtocolVersionOneIsReplayedUpToItsActivation() {
+        StringBuilder line =
+                new StringBuilder("--administrators-after 6 --parameters checkpointInterval=64,window=128");
+        for (int i = 0; i < 4; i++) {
+            line.append(" --crash " + i + "@200 --restart " + i + "@250");
+        }
+        SimResult result =
+                Simulation.run(SimOptions.parse(List.of(line.toString().split(" "))), false);
+        assertThat(result.violations()).isEmpty();
+        assertThat(result.isInconclusive()).isFalse();
+        assertThat(result.replyCount()).isEqualTo(48);
+    }
+
     private static SimResult run(String line) {
         return Simulation.run(SimOptions.parse(List.of(line.split(" "))), true);
     }

@@ -20,7 +20,7 @@ class TransferRetargetTest {
      * replica 3's vote.
      */
     @ParameterizedTest
-    @ValueSource(ints = {47, 48})
+    @ValueSource(ints = {47, 49})
     @DisplayName("A state transfer switches to a newer checkpoint if its target is discarded")
     void transferSwitchesToNewerCheckpoint(int seed) {
         String faults = " --crash 3@100 --restart 3@4000 --pause 3@4200..9000 --crash 2@11000";

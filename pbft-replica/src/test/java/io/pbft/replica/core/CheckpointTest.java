@@ -363,7 +363,7 @@ class CheckpointTest {
         world.deliver();
         assertThat(world.node(3).effects(Effect.SendReplies.class)).hasSize(replies + 1);
         // Ordering the request again has no effect.
-        Batch again = new Batch(1, List.of(world.request(0, 20, "op20")));
+        Batch again = world.batch(1, List.of(world.request(0, 20, "op20")));
         Decision decision = world.decision(0, 21, again);
         world.receive(3, 0, decision);
         assertThat(world.node(3).report().lastExecuted()).isEqualTo(21);

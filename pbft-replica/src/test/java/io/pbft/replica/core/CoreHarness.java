@@ -7,6 +7,7 @@ import io.pbft.crypto.PublicKey;
 import io.pbft.crypto.Signature;
 import io.pbft.crypto.SignatureScheme;
 import io.pbft.crypto.Signer;
+import io.pbft.protocol.Administrators;
 import io.pbft.protocol.ClusterConfig;
 import io.pbft.protocol.Era;
 import io.pbft.protocol.MessageType;
@@ -59,6 +60,7 @@ import java.util.Optional;
 import java.util.Set;
 import java.util.TreeMap;
 import java.util.function.Consumer;
+import java.util.stream.IntStream;
 
 /**
  * A cluster of real cores without drivers, threads or I/O. By default promises become durable immediately, and messages
@@ -226,7 +228,7 @@ public final class CoreHarness {
     /** The execution parameters for replicas that start from now on. */
     List<ExecutionParameters> terms;
 
-    /** The initial registrations. If there are none, all clients are served. */
+    /** The initial registrations. If there are none, the cluster runs protocol 1 and serves all clients. */
     public final GenesisRegistry genesis;
 
     public final List<Node> nodes = new ArrayList<>();
@@ -253,12 +255,25 @@ public final class CoreHarness {
     /** The feature level after each batch that is executed from now on. */
     public int featureLevel = FeatureLevel.BASE;
 
+    /** Returns a registry like that of a new cluster, with eight clients and one administrator. */
+    public static GenesisRegistry defaultGenesis() {
+        List<PublicKey> clients =
+                IntStream.range(0, 8).mapToObj(CoreHarness::clientKey).toList();
+        return GenesisRegistry.of(1, clients, List.of(clientKey(Administrators.FIRST_ID)), List.of());
+    }
+
+    private static PublicKey clientKey(int client) {
+        return new HashedScheme()
+                .signer(Digest.of(Bytes.utf8("client " + client)).toBytes())
+                .publicKey();
+    }
+
     public CoreHarness(int n) {
         this(n, PARAMETERS);
     }
 
     public CoreHarness(int n, ProtocolParameters parameters) {
-        this(n, parameters, GenesisRegistry.NONE);
+        this(n, parameters, defaultGenesis());
     }
 
     public CoreHarness(int n, ProtocolParameters parameters, GenesisRegistry genesis) {
@@ -283,7 +298,7 @@ public final class CoreHarness {
                 new VerifierContext(CLUSTER, new Quorum(n), replicaKeys, clientKeys, parameters, Optional.empty()),
                 scheme,
                 10_000);
-        verifier = genesis.hasAdministrators() ? known.withClientsInState(client -> List.of()) : known;
+        verifier = genesis.hasAdministrators() ? known.withClientsInState(genesis.preActivationKeys()) : known;
         verifiers.put(0L, verifier);
         for (int i = 0; i < n; i++) {
             nodes.add(new Node(i));
@@ -867,7 +882,20 @@ public final class CoreHarness {
         for (int i = 0; i < operations.length; i++) {
             requests.add(request(7, 1 + i, operations[i]));
         }
-        return new Batch(wallMillis, requests);
+        return batch(wallMillis, requests);
+    }
+
+    /** Returns the batch that a correct primary builds from requests of the initial clients. */
+    public Batch batch(long timeMillis, List<Signed<Request>> requests) {
+        if (!genesis.hasAdministrators()) {
+            return new Batch(timeMillis, requests);
+        }
+        return new Batch(
+                timeMillis,
+                requests,
+                requests.stream()
+                        .map(request -> clientKey(request.statement().client()))
+                        .toList());
     }
 
     // Message factories for tests that play a Byzantine replica or drive a single core.

@@ -35,7 +35,7 @@ class FairnessTest {
     }
 
     private Batch of(Signed<Request> request) {
-        return new Batch(world.wallMillis(), List.of(request));
+        return world.batch(world.wallMillis(), List.of(request));
     }
 
     private boolean viewChanged() {
@@ -98,7 +98,7 @@ class FairnessTest {
 
     @Test
     void replayedRequestsDoNotCountAsProgress() {
-        Batch old = new Batch(
+        Batch old = world.batch(
                 world.wallMillis(),
                 List.of(world.request(0, 1, "long executed"), world.request(1, 1, "executed then too")));
         order(old);

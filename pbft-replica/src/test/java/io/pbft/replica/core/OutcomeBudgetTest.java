@@ -2,7 +2,6 @@ package io.pbft.replica.core;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.pbft.protocol.message.Batch;
 import io.pbft.protocol.message.ProposedBatch;
 import io.pbft.protocol.message.Signed;
 import io.pbft.protocol.message.client.Request;
@@ -23,7 +22,7 @@ class OutcomeBudgetTest {
 
     private void proposeAsFaultyPrimary(Signed<Request> request) {
         world.link = letter -> letter.to() != 0;
-        ProposedBatch proposed = world.proposedBatch(0, ++seq, new Batch(world.wallMillis(), List.of(request)));
+        ProposedBatch proposed = world.proposedBatch(0, ++seq, world.batch(world.wallMillis(), List.of(request)));
         for (int backup = 1; backup < 4; backup++) {
             world.receive(backup, 0, proposed);
         }

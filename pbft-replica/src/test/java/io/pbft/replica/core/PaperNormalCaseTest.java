@@ -164,7 +164,7 @@ class PaperNormalCaseTest {
     @Test
     void batchesExecuteInSequenceNumberOrder() {
         alone();
-        Batch second = new Batch(world.wallMillis(), List.of(world.request(1, 1, "b")));
+        Batch second = world.batch(world.wallMillis(), List.of(world.request(1, 1, "b")));
         world.receive(3, 0, world.decision(0, 2, second));
         assertThat(backup().executed).isEmpty();
         world.receive(3, 0, world.decision(0, 1, batch));
@@ -229,13 +229,13 @@ class PaperNormalCaseTest {
         alone();
         long skew = world.parameters.clockSkewMillis();
         Signed<Request> one = world.request(0, 1, "a");
-        world.receive(3, 0, world.proposedBatch(0, 1, new Batch(world.wallMillis() + skew + 1, List.of(one))));
-        world.receive(3, 0, world.proposedBatch(0, 1, new Batch(world.wallMillis() - skew - 1, List.of(one))));
+        world.receive(3, 0, world.proposedBatch(0, 1, world.batch(world.wallMillis() + skew + 1, List.of(one))));
+        world.receive(3, 0, world.proposedBatch(0, 1, world.batch(world.wallMillis() - skew - 1, List.of(one))));
         assertThat(backup().promises(Promise.SendPrepare.class)).isEmpty();
-        world.receive(3, 0, world.proposedBatch(0, 1, new Batch(world.wallMillis() + skew, List.of(one))));
+        world.receive(3, 0, world.proposedBatch(0, 1, world.batch(world.wallMillis() + skew, List.of(one))));
         assertThat(backup().promises(Promise.SendPrepare.class)).hasSize(1);
-        world.receive(3, 0, world.decision(0, 1, new Batch(world.wallMillis() + skew, List.of(one))));
-        world.receive(3, 0, world.decision(0, 2, new Batch(world.wallMillis(), List.of(world.request(0, 2, "b")))));
+        world.receive(3, 0, world.decision(0, 1, world.batch(world.wallMillis() + skew, List.of(one))));
+        world.receive(3, 0, world.decision(0, 2, world.batch(world.wallMillis(), List.of(world.request(0, 2, "b")))));
         world.receive(3, 0, world.decision(0, 3, Batch.NULL));
         assertThat(backup().effects(Effect.Execute.class))
                 .extracting(Effect.Execute::timeMillis)

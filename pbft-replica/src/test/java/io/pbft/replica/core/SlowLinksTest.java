@@ -169,7 +169,7 @@ class SlowLinksTest {
 
     @Test
     void version1ClusterUsesNoOutlinesOrNotices() {
-        world = new CoreHarness(4);
+        world = new CoreHarness(4, CoreHarness.PARAMETERS, GenesisRegistry.NONE);
         world.link = letter -> letter.from().isClient();
         world.submit(1, 1, LARGE, world.all());
         world.submit(2, 1, LARGE, world.all());

@@ -91,7 +91,7 @@ class SpreadRequestTest {
 
     @Test
     void version1ClusterTreatsSpreadAsOrdinaryRequest() {
-        world = new CoreHarness(4);
+        world = new CoreHarness(4, CoreHarness.PARAMETERS, GenesisRegistry.NONE);
         spread(1, 1, 0, 1, 2, 3);
         allHaveExecuted("op 1/1");
         assertThat(got(Held.class)).isEmpty();

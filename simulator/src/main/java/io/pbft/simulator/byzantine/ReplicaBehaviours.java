@@ -5,6 +5,7 @@ import static io.pbft.simulator.byzantine.PrimaryBehaviours.messageHash;
 import io.pbft.crypto.Bytes;
 import io.pbft.crypto.Digest;
 import io.pbft.crypto.MerkleTree;
+import io.pbft.crypto.PublicKey;
 import io.pbft.protocol.NodeId;
 import io.pbft.protocol.Outcome;
 import io.pbft.protocol.Quorum;
@@ -425,6 +426,9 @@ final class ReplicaBehaviours {
         private final List<Message> oldMessages = new ArrayList<>();
         private final List<Signed<Request>> oldRequests = new ArrayList<>();
 
+        /** The key of each old request. With any other key, backups would reject the batch instead of executing it. */
+        private final Map<Signed<Request>, PublicKey> oldKeys = new LinkedHashMap<>();
+
         /** The substituted batches, by view and sequence number. */
         private final Map<Long, Optional<Batch>> substitutedBatches = new LinkedHashMap<>();
 
@@ -481,12 +485,21 @@ final class ReplicaBehaviours {
                     oldRequests.add(request);
                 }
             }
+            for (int i = 0; i < batch.keys().size(); i++) {
+                oldKeys.put(batch.requests().get(i), batch.keys().get(i));
+            }
+            List<PublicKey> keys = batch.keys().isEmpty()
+                    ? List.of()
+                    : more.stream()
+                            .map(request ->
+                                    oldKeys.getOrDefault(request, batch.keys().get(0)))
+                            .toList();
             while (oldRequests.size() > REPLAY_BUFFER_MAX) {
-                oldRequests.remove(0);
+                oldKeys.remove(oldRequests.remove(0));
             }
             return more.size() == batch.requests().size()
                     ? Optional.empty()
-                    : Optional.of(batch.withTimeAndRequests(batch.timeMillis(), more));
+                    : Optional.of(new Batch(batch.timeMillis(), more, keys));
         }
 
         @Override

@@ -33,7 +33,7 @@ final class MemoryCheck {
 
     void check(int replica, ReplicaReport report, int journalEntries, long highestView, long nowMicros) {
         long window = maxParameters.window();
-        long clients = (long) options.clientsMax() + options.administratorCount();
+        long clients = (long) options.clients() + (options.hasAdministration() ? options.administratorCount() : 0);
         long sessionWindow = maxParameters.sessionWindow();
         long quota = (long) options.replicas() * RequestQueue.CLIENT_REQUESTS_MAX;
         // Only a Byzantine client can fill its quota, but a lagging replica may queue the whole workload.

@@ -319,8 +319,7 @@ public final class RunCheckers implements RunObserver {
         if (!hasEraChanges || replicas.apply(replica).hasMember(replica)) {
             fastReadCheck.onExecutedByMember(batch.seq());
         }
-        findings.markActive(Check.AGREEMENT, Check.VALIDITY, Check.EXACTLY_ONCE);
-        findings.markActiveIf(world.hasReplicatedRegistry(), Check.ACCESS);
+        findings.markActive(Check.AGREEMENT, Check.VALIDITY, Check.EXACTLY_ONCE, Check.ACCESS);
         orderCheck.onExecutionStarted(replica, batch.seq());
         runningBatches.put(replica, batch);
         long ahead = batch.timeMillis() - latestClockMillis() - maxParameters.clockSkewMillis();
@@ -445,10 +444,9 @@ public final class RunCheckers implements RunObserver {
      */
     @Override
     public void onMessageRejected(int replica, NodeId from, Message message, VerifierResult.Rejected reason) {
-        boolean clientsCanChange = world.hasReplicatedRegistry() || options.hasFault(NodeFault.Kind.CONFIGURE);
         if (from.isReplica()
                 && !options.faultyReplicas().contains(from.index())
-                && !(message.type() == MessageType.REQUEST && clientsCanChange)
+                && !(message.type() == MessageType.REQUEST && options.hasAdministration())
                 && !(message.type() == MessageType.DECISION && options.isImpersonated(from.index()))
                 && !(reason.reason() == Rejection.OTHER_ERA && hasEraChanges)
                 && (!hasEraChanges || replicas.apply(replica).hasMember(from.index()))) {

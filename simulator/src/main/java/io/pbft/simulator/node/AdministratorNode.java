@@ -117,7 +117,7 @@ public final class AdministratorNode implements SimNetwork.Endpoint {
 
     @Override
     public Optional<PublicKey> connectionKey() {
-        return world.connectionKey(process.key());
+        return Optional.of(process.key().publicKey());
     }
 
     @Override

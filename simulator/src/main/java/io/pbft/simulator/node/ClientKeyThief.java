@@ -56,7 +56,7 @@ public final class ClientKeyThief implements SimNetwork.Endpoint {
 
     @Override
     public Optional<PublicKey> connectionKey() {
-        return world.connectionKey(stolenKey().orElse(unregisteredKey));
+        return Optional.of(stolenKey().orElse(unregisteredKey).publicKey());
     }
 
     @Override

@@ -115,7 +115,7 @@ public final class ClientNode implements SimNetwork.Endpoint {
 
     @Override
     public Optional<PublicKey> connectionKey() {
-        return world.connectionKey(process.key());
+        return Optional.of(process.key().publicKey());
     }
 
     public boolean isCorrect() {

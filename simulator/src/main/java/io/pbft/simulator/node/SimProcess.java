@@ -59,8 +59,8 @@ final class SimProcess {
     private final Era era;
     private Verifier verifier;
 
-    /** The client keys that the replicated state authorizes, if the cluster has a registry. */
-    private Map<Integer, PublicKey> clientKeys = Map.of();
+    /** The client keys that the replicated state authorizes. */
+    private Map<Integer, PublicKey> clientKeys;
 
     private final LostVoteDetector lostVoteDetector;
     private final BiPredicate<Effect.Execute, OptionalLong> executionRecorder;
@@ -84,11 +84,12 @@ final class SimProcess {
         this.host = host;
         this.observer = observer;
         this.resources = resources;
+        this.clientKeys = world.clientKeysAtStart();
         this.verifier = world.verifier(config);
         this.era = config.era();
         this.isRejoining = rejoin;
         // The journal may contain requests from clients that are no longer authorized.
-        Verifier journalVerifier = world.hasReplicatedRegistry() ? verifier.forLocalJournal() : verifier;
+        Verifier journalVerifier = verifier.forLocalJournal();
         Recovered recovered = host.withRepair(
                 JournalRecovery.recover(
                         config, resources.journal(), resources.store(), journalVerifier, host.name(), rejoin),

@@ -44,9 +44,6 @@ final class StartupFiles {
 
     private static Config firstEraConfig(World world, int index) {
         SimOptions options = world.options();
-        if (!world.hasReplicatedRegistry()) {
-            return new Config(index, options.quorum(), options.clients(), options.parameters());
-        }
         ExecutionParameters inState = ExecutionParameters.of(options.adminActivationSeq(), 0, options.parameters());
         List<ExecutionParameters> parameterHistory = inState.afterSeq() == 0
                 ? List.of(inState)

@@ -40,7 +40,6 @@ import io.pbft.simulator.world.SimNetwork;
 import io.pbft.simulator.world.SplitMix64;
 import io.pbft.simulator.world.Trace;
 import java.util.ArrayList;
-import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
@@ -74,14 +73,8 @@ public final class World {
     private final SimNetwork network;
     private final SignatureScheme scheme;
     private final VerifierContext verifierContext;
-    private final Verifier verifier;
 
-    /** The keys of all clients in any configuration of the run. */
     private final List<PublicKey> clientKeys;
-
-    /** Used only for lookups, so the iteration order cannot affect a run. */
-    private final Map<VerifierContext, Verifier> verifiers = new HashMap<>();
-
     private final EraRegistry eras;
 
     /** The keys of the replicas that may join later. */
@@ -146,7 +139,7 @@ public final class World {
                         .containsKey(node.index()));
         this.network = new SimNetwork(eventQueue, keyedRandom, trace, faultCounts, options);
         this.scheme = options.realCrypto() ? new Ed25519() : new InsecureSignatureScheme();
-        this.clientKeys = generateKeys(NodeId.Kind.CLIENT, options.clientsMax());
+        this.clientKeys = generateKeys(NodeId.Kind.CLIENT, options.clients());
         List<PublicKey> replicaKeys = generateKeys(NodeId.Kind.REPLICA, options.replicas());
         this.consortium = new Consortium(scheme, () -> deriveSecret(SplitMix64.mix(9, organizationKeyCount++)));
         this.charteredConfig = options.parties().hasCharter()
@@ -158,14 +151,11 @@ public final class World {
                         SimulatedIds.atLevel(options.featureLevel(), CLUSTER_ID),
                         options.quorum(),
                         replicaKeys,
-                        clientKeys.subList(0, options.clients()),
+                        clientKeys,
                         options.parameters(),
                         Optional.empty()));
         this.genesis = charteredConfig.map(GenesisRegistry::of).orElseGet(this::administeredGenesis);
         this.eras = new EraRegistry(verifierContext, genesis, scheme, VERIFIER_CACHE_ENTRIES);
-        this.verifier = hasReplicatedRegistry()
-                ? eras.verifierFor(0, Map.of())
-                : new Verifier(verifierContext, scheme, VERIFIER_CACHE_ENTRIES);
         this.spareReplicaKeys = generateKeys(NodeId.Kind.REPLICA, options.replicas(), options.spareReplicaCount());
     }
 
@@ -186,9 +176,6 @@ public final class World {
     }
 
     private GenesisRegistry administeredGenesis() {
-        if (options.administratorCount() == 0) {
-            return GenesisRegistry.NONE;
-        }
         int needed = (options.administratorCount() + 1) / 2;
         List<Registration> registrations = GenesisRegistry.of(
                         needed,
@@ -273,11 +260,6 @@ public final class World {
         return verifierContext.clusterId();
     }
 
-    /** Returns whether the client registry is part of the replicated state. */
-    public boolean hasReplicatedRegistry() {
-        return genesis.requiredApprovals() > 0;
-    }
-
     /** Returns the ledger of each replica. The second of a pair of twins has one too, but serves no reads. */
     Map<NodeId, SimLedger> ledgers() {
         return ledgers;
@@ -299,9 +281,7 @@ public final class World {
                         .toList(),
                 List.of(),
                 options.parameters(),
-                administrators.isEmpty()
-                        ? Administrators.NONE
-                        : new Administrators(genesis.requiredApprovals(), administrators));
+                new Administrators(genesis.requiredApprovals(), administrators));
     }
 
     /** Returns the genesis of a cluster with a charter. */
@@ -311,11 +291,6 @@ public final class World {
 
     public GenesisRegistry genesis() {
         return genesis;
-    }
-
-    /** Implements {@link SimNetwork.Endpoint#connectionKey} for a client or administrator with this key. */
-    Optional<PublicKey> connectionKey(NodeKey key) {
-        return hasReplicatedRegistry() ? Optional.of(key.publicKey()) : Optional.empty();
     }
 
     /** Makes a replaced key available to attackers. */
@@ -370,26 +345,26 @@ public final class World {
                 : spareReplicaKeys.get(replica - options.replicas());
     }
 
-    /** Returns the shared verifier for replicas with the initial configuration. */
-    public Verifier verifier() {
-        return verifier;
+    /**
+     * Returns the client keys that a process knows before its core publishes them at its first tick. If administrators
+     * can change the keys, only the core knows them.
+     */
+    public Map<Integer, PublicKey> clientKeysAtStart() {
+        Map<Integer, PublicKey> keys = new TreeMap<>();
+        if (!options.hasAdministration()) {
+            genesis.registrations().forEach(client -> keys.put(client.id(), client.key()));
+        }
+        return keys;
     }
 
-    /** Returns the shared verifier for replicas with this configuration. */
+    /** Returns the shared verifier for replicas that start with the initial configuration. */
+    public Verifier verifier() {
+        return eras.verifierFor(0, clientKeysAtStart());
+    }
+
+    /** Returns the shared verifier for replicas that start with this configuration. */
     public Verifier verifier(Config config) {
-        if (hasReplicatedRegistry()) {
-            return eras.verifierFor(config.era().number(), Map.of());
-        }
-        VerifierContext nodeContext = new VerifierContext(
-                verifierContext.clusterId(),
-                verifierContext.quorum(),
-                verifierContext.replicaKeys(),
-                clientKeys.subList(0, config.clients()),
-                config.parameters(),
-                Optional.empty());
-        return nodeContext.equals(verifierContext)
-                ? verifier
-                : verifiers.computeIfAbsent(nodeContext, other -> new Verifier(other, scheme, VERIFIER_CACHE_ENTRIES));
+        return eras.verifierFor(config.era().number(), clientKeysAtStart());
     }
 
     public SimOptions options() {

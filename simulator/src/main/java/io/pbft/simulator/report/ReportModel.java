@@ -104,7 +104,7 @@ final class ReportModel {
             String behaviours = String.valueOf(options.byzantineClients().getOrDefault(i, List.of()));
             addLane(new NodeLane("c" + i, false, options.byzantineClients().containsKey(i), behaviours));
         }
-        if (options.administratorCount() > 0) {
+        if (options.hasAdministration()) {
             addLane(new NodeLane("admin", false, false, "[]"));
             options.rotatedClients()
                     .forEach(client -> addLane(new NodeLane("thief-" + client, false, true, "an old key")));

@@ -53,7 +53,7 @@ public final class SimNetwork {
         boolean faulty();
 
         /**
-         * Returns the key that the endpoint presents when connecting, or empty if keys never change and need no check.
+         * Returns the key that the endpoint presents when connecting, or empty if it is a replica.
          */
         default Optional<PublicKey> connectionKey() {
             return Optional.empty();

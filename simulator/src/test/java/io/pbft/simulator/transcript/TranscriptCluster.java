@@ -3,6 +3,7 @@ package io.pbft.simulator.transcript;
 import io.pbft.checkpoint.State;
 import io.pbft.checkpoint.StateView;
 import io.pbft.crypto.Bytes;
+import io.pbft.crypto.PublicKey;
 import io.pbft.protocol.MessageType;
 import io.pbft.protocol.NodeId;
 import io.pbft.protocol.Sealer;
@@ -20,6 +21,7 @@ import io.pbft.replica.core.Config;
 import io.pbft.replica.core.Core;
 import io.pbft.replica.core.Effect;
 import io.pbft.replica.core.Effects;
+import io.pbft.replica.core.ExecutionParameters;
 import io.pbft.replica.core.Input;
 import io.pbft.replica.core.Recovered;
 import io.pbft.replica.core.ReplicaReport;
@@ -108,7 +110,11 @@ final class TranscriptCluster {
     /** Sends a Byzantine primary's PRE-PREPARE to selected replicas. */
     void propose(int by, long view, long seq, List<String> names, List<Integer> to) {
         List<Signed<Request>> chosen = names.stream().map(requests::get).toList();
-        Batch batch = new Batch(World.START_WALL_MILLIS + nowMillis, chosen);
+        List<PublicKey> keys = chosen.stream()
+                .map(request ->
+                        world.clientKeysAtStart().get(request.statement().client()))
+                .toList();
+        Batch batch = new Batch(World.START_WALL_MILLIS + nowMillis, chosen, keys);
         Signed<PrePrepare> prePrepare = nodes.get(by)
                 .sealer
                 .seal(new PrePrepare(view, seq, batch.digest(), by))
@@ -231,7 +237,13 @@ final class TranscriptCluster {
             this.index = index;
             this.byzantine = byzantine;
             this.sealer = world.takeSealer(NodeId.replica(index));
-            this.config = new Config(index, options.quorum(), options.clients(), options.parameters());
+            this.config = new Config(
+                    index,
+                    options.quorum(),
+                    options.clients(),
+                    options.parameters(),
+                    List.of(ExecutionParameters.of(0, 0, options.parameters())),
+                    world.genesis());
             this.stores = new SimStateDisk(world, index);
             disk.setEntryObserver(entry -> appendLine(
                     "  r" + index + " disk " + entry.kind() + " view " + entry.view() + " seq " + entry.seq()));
@@ -244,8 +256,8 @@ final class TranscriptCluster {
             SimJournal opened =
                     new SimJournal(disk, health, this::onHalted, world.eventQueue(), world.keyedRandom(), index, 0, 0);
             var store = stores.open(health, this::onHalted);
-            Recovered recovered =
-                    JournalRecovery.recover(config, opened, store, world.verifier(), "r" + index, rejoining);
+            Recovered recovered = JournalRecovery.recover(
+                    config, opened, store, world.verifier().forLocalJournal(), "r" + index, rejoining);
             core = Replica.withInvariantChecks(config, recovered);
             journal = opened;
             driver = new ReplicaDriver(

@@ -7,10 +7,8 @@ import io.pbft.crypto.Digest;
 import io.pbft.crypto.Signer;
 import io.pbft.protocol.MessageType;
 import io.pbft.protocol.NodeId;
-import io.pbft.protocol.Rights;
 import io.pbft.protocol.Sealer;
 import io.pbft.protocol.membership.FeatureLevel;
-import io.pbft.protocol.membership.Registration;
 import io.pbft.protocol.message.Batch;
 import io.pbft.protocol.message.Checkpoint;
 import io.pbft.protocol.message.ProposedBatch;
@@ -19,7 +17,6 @@ import io.pbft.protocol.message.StableProof;
 import io.pbft.protocol.message.Status;
 import io.pbft.protocol.message.client.Request;
 import io.pbft.replica.core.CoreHarness;
-import io.pbft.replica.core.GenesisRegistry;
 import io.pbft.replica.core.Input;
 import io.pbft.replica.core.replicated.ClientTable;
 import io.pbft.replica.core.state.LogSize;
@@ -184,12 +181,8 @@ class SlowPrimaryDetectorTest {
     }
 
     private Batch batch(Signed<Request> request, String keySeed) {
-        return world.genesis.hasAdministrators()
-                ? new Batch(
-                        world.wallMillis(),
-                        List.of(request),
-                        List.of(signer(keySeed).publicKey()))
-                : new Batch(world.wallMillis(), List.of(request));
+        return new Batch(
+                world.wallMillis(), List.of(request), List.of(signer(keySeed).publicKey()));
     }
 
     private Batch batch(Signed<Request> request) {
@@ -248,7 +241,7 @@ class SlowPrimaryDetectorTest {
         Signed<Request> rejected = world.request(0, 1_000_000, "beyond the window");
         world = new CoreHarness(
                 4, CoreHarness.PARAMETERS.toBuilder().batchBytesMax(16 << 10).build());
-        assertDelayIsNotHiddenBy(() -> new Batch(world.wallMillis(), List.of(rejected, next(1, 1, 1_025))));
+        assertDelayIsNotHiddenBy(() -> world.batch(world.wallMillis(), List.of(rejected, next(1, 1, 1_025))));
     }
 
     /** Release 0.6.0 serves a client in arrival order. Here, 14 processes with four requests each share a key. */
@@ -261,7 +254,7 @@ class SlowPrimaryDetectorTest {
             send(backlog.get(55), 1, 2, 3);
             for (int first = 0; first < 56; first += 8) {
                 world.tick(4);
-                propose(new Batch(world.wallMillis(), backlog.subList(first, first + 8)));
+                propose(world.batch(world.wallMillis(), backlog.subList(first, first + 8)));
             }
         }
         assertThat(world.node(1).executed).hasSize(8 * 56);
@@ -283,11 +276,6 @@ class SlowPrimaryDetectorTest {
 
     @Test
     void forgedRequestsDoNotHideTheDelay() {
-        List<Registration> clients = new ArrayList<>();
-        for (int id = 0; id < 8; id++) {
-            clients.add(new Registration(id, signer("client " + id).publicKey(), "", Rights.ALL, true, 1));
-        }
-        world = new CoreHarness(4, CoreHarness.PARAMETERS, new GenesisRegistry(1, clients, List.of()));
         Request statement = new Request(0, CoreHarness.EPOCH + 1, 1, 1, -1, List.of(Bytes.utf8("forged")));
         Signed<Request> forged = new Sealer(CoreHarness.CLUSTER, statement.signer(), signer("the primary's own"))
                 .seal(statement)

@@ -168,7 +168,7 @@ class LogSizeTest {
         for (int filled = 1; filled <= seq; filled++) {
             world.receive(3, 0, world.decision(0, filled, large));
         }
-        Batch served = new Batch(world.wallMillis(), List.of(world.submit(1, 1, "served", 3)));
+        Batch served = world.batch(world.wallMillis(), List.of(world.submit(1, 1, "served", 3)));
         world.submit(1, 2, "waits", 3);
         world.deliver();
         int timeout = world.ticks(PARAMETERS.requestTimeoutMillis());

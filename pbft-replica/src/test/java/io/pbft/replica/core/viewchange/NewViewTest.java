@@ -324,7 +324,7 @@ class NewViewTest {
     @Test
     void requestDisplacedByNullRequestIsRequeued() {
         // Only replica 1 has a PRE-PREPARE at 1, and a different batch has prepared at 2.
-        Batch pressedOut = new Batch(world.wallMillis(), List.of(world.request(2, 1, "pressed out")));
+        Batch pressedOut = world.batch(world.wallMillis(), List.of(world.request(2, 1, "pressed out")));
         world.receive(1, 0, world.proposedBatch(0, 1, pressedOut));
         for (int id = 1; id < 4; id++) {
             world.receive(id, 0, world.proposedBatch(0, 2, batch));
