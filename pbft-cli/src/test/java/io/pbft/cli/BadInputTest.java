@@ -165,7 +165,7 @@ class BadInputTest {
                 "nothing was sent");
         refused(CommandRun.of("put", "--dir", dir, "k".repeat(4_097), "v"), "key of 4097 bytes: expected 1 to 4096");
         refused(CommandRun.of("get", "--dir", dir, ""), "key of 0 bytes: expected 1 to 4096");
-        refused(CommandRun.of("scan", "--dir", dir, "--limit", 1_001), "limit: expected 1 to 1000, found 1001");
+        refused(CommandRun.of("scan", "--dir", dir, "--limit", -1), "--limit: expected 1 to 2147483647, found -1");
     }
 
     @Test

@@ -19,7 +19,9 @@ import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayDeque;
 import java.util.Deque;
+import java.util.HashSet;
 import java.util.Optional;
+import java.util.Set;
 import java.util.concurrent.Callable;
 import java.util.concurrent.CompletableFuture;
 import picocli.CommandLine.Command;
@@ -33,7 +35,7 @@ import picocli.CommandLine.Spec;
         name = "import",
         description = {
             "Import keys and values from the JSON of 'pbft export'.",
-            "Other keys are not changed.",
+            "Other keys are not changed. If a key is repeated, its last entry wins.",
             "The objects may be on one line each, pretty-printed or in an array, in UTF-8 or UTF-16. The import stops"
                     + " at the first invalid or rejected entry, and can safely be repeated."
         },
@@ -61,9 +63,10 @@ public final class ImportCommand implements Callable<Integer> {
     private Path file;
 
     /** A write in flight. */
-    private record PendingPut(long line, int bytes, CompletableFuture<Reply> reply) {}
+    private record PendingPut(long line, Bytes key, int bytes, CompletableFuture<Reply> reply) {}
 
     private final Deque<PendingPut> pendingPuts = new ArrayDeque<>();
+    private final Set<Bytes> pendingKeys = new HashSet<>();
     private long pendingBytes;
     private long importedCount;
 
@@ -80,6 +83,10 @@ public final class ImportCommand implements Callable<Integer> {
         } catch (IOException e) {
             throw input.readError(e);
         }
+        if (importedCount == 0) {
+            throw CliException.usage("there is nothing to import, because " + input + " has no entries. Check that"
+                    + " the export succeeded and found keys");
+        }
         spec.commandLine().getOut().println("imported " + Phrases.pluralize(importedCount, "key"));
         return Exit.OK;
     }
@@ -92,7 +99,12 @@ public final class ImportCommand implements Callable<Integer> {
             for (Optional<ImportEntryReader.Entry> entry = entries.next(); entry.isPresent(); entry = entries.next()) {
                 Bytes operation = entry.get().put().encode();
                 awaitPendingAtMost(PENDING_PUTS_MAX - 1, PENDING_BYTES_MAX - operation.size());
-                pendingPuts.add(new PendingPut(entry.get().line(), operation.size(), client.submit(operation)));
+                Bytes key = entry.get().put().key();
+                // Concurrent operations execute in any order, so a repeated key waits for its earlier line.
+                while (!pendingKeys.add(key)) {
+                    awaitPendingAtMost(pendingPuts.size() - 1, PENDING_BYTES_MAX);
+                }
+                pendingPuts.add(new PendingPut(entry.get().line(), key, operation.size(), client.submit(operation)));
                 pendingBytes += operation.size();
                 bytes += operation.size();
                 progress.onProgress(++puts, bytes);
@@ -108,6 +120,7 @@ public final class ImportCommand implements Callable<Integer> {
     private void awaitPendingAtMost(int count, long bytes) {
         while (pendingPuts.size() > count || (pendingBytes > bytes && !pendingPuts.isEmpty())) {
             PendingPut first = pendingPuts.remove();
+            pendingKeys.remove(first.key());
             pendingBytes -= first.bytes();
             try {
                 PbftClient.await(first.reply());

@@ -11,6 +11,7 @@ import io.pbft.cli.text.Encoding;
 import io.pbft.crypto.Bytes;
 import io.pbft.protocol.Limits;
 import io.pbft.protocol.kv.KvOperation;
+import io.pbft.support.text.Json;
 import java.io.Closeable;
 import java.io.IOException;
 import java.io.InputStream;
@@ -23,7 +24,7 @@ import java.util.Set;
 
 /**
  * Parses the input of {@code pbft import}: JSON objects such as {@code {"key":"greeting","value":"hello"}}, either one
- * after another or in an array. The layout is free, and unknown fields are skipped. Memory use is bounded by the size
+ * after another or in an array. The layout is free, but other fields are refused. Memory use is bounded by the size
  * of the largest permitted value. Not thread-safe.
  */
 final class ImportEntryReader implements Closeable {
@@ -107,9 +108,15 @@ final class ImportEntryReader implements Closeable {
         Map<String, String> fields = new HashMap<>();
         for (String name = parser.nextFieldName(); name != null; name = parser.nextFieldName()) {
             JsonToken value = parser.nextToken();
-            if (!FIELDS.contains(name) || value == JsonToken.VALUE_NULL) {
-                parser.skipChildren();
-            } else if (value != JsonToken.VALUE_STRING) {
+            if (!FIELDS.contains(name)) {
+                throw new IllegalArgumentException("the field " + Json.quoteForTerminal(Bytes.utf8(name))
+                        + " is unknown. Convert the exports of other tools to objects such as " + EXAMPLE
+                        + ". etcd and Consul write Base64, which belongs in keyBase64 or valueBase64");
+            }
+            if (value == JsonToken.VALUE_NULL) {
+                continue;
+            }
+            if (value != JsonToken.VALUE_STRING) {
                 throw new IllegalArgumentException("\"" + name + "\" must be a string in double quotes");
             } else if (fields.put(name, parser.getText()) != null) {
                 throw new IllegalArgumentException("\"" + name + "\" occurs twice in one object");

@@ -91,15 +91,9 @@ public final class CallCommand implements Callable<Integer> {
             case REJECTED -> Exit.NOT_EXECUTED;
             case TIMED_OUT, LOST -> Exit.UNREACHABLE;
         };
-        if (answer.receipt().isPresent()) {
-            try {
-                options.saveReceipt(answer.receipt(), config, err);
-                options.receiptFile().ifPresent(saved -> document.put("receiptFile", saved.toString()));
-            } catch (CliException e) {
-                // The exit code of a usage error means that nothing was sent, so a script could repeat the operation.
-                err.println("pbft: " + e.getMessage());
-                exitCode = Exit.UNREACHABLE;
-            }
+        boolean isReceiptSaved = answer.receipt().isEmpty() || options.saveReceipt(answer.receipt(), config, err);
+        if (answer.receipt().isPresent() && isReceiptSaved) {
+            options.receiptFile().ifPresent(saved -> document.put("receiptFile", saved.toString()));
         }
         if (options.json()) {
             out.println(Payloads.toLine(document));
@@ -109,7 +103,10 @@ public final class CallCommand implements Callable<Integer> {
         }
         out.flush();
         explain(answer).ifPresent(problem -> err.println("pbft: " + problem));
-        return exitCode;
+        if (exitCode == Exit.OK && !query) {
+            return ClientOptions.exitCodeOfWrite(isReceiptSaved, spec.commandLine());
+        }
+        return isReceiptSaved ? exitCode : Exit.UNREACHABLE;
     }
 
     private Optional<String> explain(Answer answer) {

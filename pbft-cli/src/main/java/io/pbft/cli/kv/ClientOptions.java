@@ -1,14 +1,17 @@
 package io.pbft.cli.kv;
 
+import com.google.errorprone.annotations.CanIgnoreReturnValue;
 import io.pbft.cli.cluster.ClientIdentityOptions;
 import io.pbft.cli.cluster.ReceiptProofFile;
 import io.pbft.cli.support.OutputFile;
+import io.pbft.cli.support.StandardOutput;
 import io.pbft.client.ClientConfig;
 import io.pbft.client.PbftException;
 import io.pbft.client.Receipt;
 import io.pbft.crypto.io.DurableFiles;
 import io.pbft.protocol.ClusterConfig;
 import io.pbft.support.CliException;
+import io.pbft.support.Exit;
 import java.io.IOException;
 import java.io.PrintWriter;
 import java.math.BigDecimal;
@@ -17,6 +20,7 @@ import java.nio.file.Path;
 import java.time.Duration;
 import java.util.Optional;
 import org.jspecify.annotations.Nullable;
+import picocli.CommandLine;
 import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
 
@@ -63,6 +67,10 @@ public final class ClientOptions {
 
     public Optional<Path> receiptFile() {
         return Optional.ofNullable(receiptFile);
+    }
+
+    boolean requestsReceipt() {
+        return receiptFile != null || receiptFromEra.isPresent();
     }
 
     String directory() {
@@ -127,12 +135,14 @@ public final class ClientOptions {
     }
 
     /**
-     * Saves the receipt. If the file cannot be written, the error message includes the receipt so that it is not lost.
+     * Saves the receipt, if the user has requested one. If the file cannot be written, this prints the receipt so that it is
+     * not lost, and returns false.
      */
-    public void saveReceipt(Optional<Receipt> receipt, ClientConfig config, PrintWriter err) {
+    @CanIgnoreReturnValue
+    public boolean saveReceipt(Optional<Receipt> receipt, ClientConfig config, PrintWriter err) {
         Optional<Path> file = receiptFile();
         if (file.isEmpty()) {
-            return;
+            return true;
         }
         if (receipt.isEmpty()) {
             throw CliException.unreachable("the operation completed, but the reply has no receipt");
@@ -141,9 +151,10 @@ public final class ClientOptions {
             DurableFiles.overwrite(
                     file.get(), receipt.get().encode().toByteArray(), DurableFiles.ownerOnly(file.get()));
         } catch (IOException e) {
-            throw CliException.usage("the operation was executed, but its receipt cannot be written to " + file.get()
+            err.println("pbft: the operation has completed, but its receipt cannot be written to " + file.get()
                     + ": " + e + ". The receipt, in hexadecimal: "
                     + receipt.get().encode().toHex());
+            return false;
         }
         ReceiptProofFile.fetchAndSave(
                 file.get(),
@@ -152,5 +163,15 @@ public final class ClientOptions {
                 receiptFromEra.orElse(config.cluster().era().number()),
                 receipt.get().era(),
                 err);
+        return true;
+    }
+
+    /** Returns the exit code of a write that took effect. After 1 or 2, a script would assume that it may repeat the write. */
+    public static int exitCodeOfWrite(boolean isReceiptSaved, CommandLine command) {
+        Optional<IOException> failure =
+                StandardOutput.firstWriteError(command.getOut()).filter(e -> !StandardOutput.isClosedPipe(e));
+        failure.ifPresent(e -> command.getErr()
+                .println("pbft: the operation was executed, but " + StandardOutput.writeErrorMessage(e)));
+        return isReceiptSaved && failure.isEmpty() ? Exit.OK : Exit.UNREACHABLE;
     }
 }

@@ -20,13 +20,14 @@ import java.io.PrintWriter;
 import java.time.Duration;
 import java.time.Instant;
 import java.time.temporal.ChronoUnit;
+import java.util.Optional;
 import java.util.concurrent.Callable;
 import java.util.function.Function;
 import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Model.CommandSpec;
 import picocli.CommandLine.Spec;
 
-/** Base class of the commands that execute one key-value operation, print its result and return an exit code. */
+/** Base class of the commands that execute a key-value operation, print its result and return an exit code. */
 public abstract class KvCommand implements Callable<Integer> {
     @Spec
     private CommandSpec spec;
@@ -48,6 +49,15 @@ public abstract class KvCommand implements Callable<Integer> {
     /** Prints the result to {@code out}, adds it to {@code document}, and returns the exit code. */
     abstract int printResult(KvResult result, PrintWriter out, ObjectNode document);
 
+    /** Returns the operation that fetches the rest of the result that was printed last, if that result was incomplete. */
+    Optional<KvOperation> continuation() {
+        return Optional.empty();
+    }
+
+    ClientOptions options() {
+        return options;
+    }
+
     EncodingOptions encodingOptions() {
         return encodingOptions;
     }
@@ -66,14 +76,50 @@ public abstract class KvCommand implements Callable<Integer> {
         }
         ReadMode mode = readMode(options.receiptFile().isPresent());
         ClientConfig config = options.configForOneCall();
-        PrintWriter err = spec.commandLine().getErr();
+        PrintWriter out = spec.commandLine().getOut();
+        PrintWriter text = options.json() ? new PrintWriter(PrintWriter.nullWriter()) : out;
+        ObjectNode document = Json.object().put("ok", true);
         Reply reply;
+        int exit;
+        boolean isReceiptSaved;
         try (PbftClient client = PbftClient.connect(config)) {
+            reply = send(client, operation, mode, config);
+            isReceiptSaved = options.saveReceipt(
+                    reply.receipt(), config, spec.commandLine().getErr());
+            exit = printResult(KvResult.decode(reply.result()), text, document);
+            for (var next = continuation(); next.isPresent() && !out.checkError(); next = continuation()) {
+                exit = printResult(
+                        KvResult.decode(send(client, next.get(), mode, config).result()), text, document);
+            }
+        }
+        if (options.json()) {
+            document.put("ok", exit == Exit.OK);
+            document.put("seq", reply.seq());
+            document.put("timeMillis", reply.timeMillis());
+            options.receiptFile()
+                    .filter(file -> isReceiptSaved)
+                    .ifPresent(file -> document.put("receipt", file.toString()));
+            Json.print(out, document);
+        }
+        out.flush();
+        if (operation.isRead() || exit != Exit.OK) {
+            return isReceiptSaved ? exit : Exit.USAGE;
+        }
+        return ClientOptions.exitCodeOfWrite(isReceiptSaved, spec.commandLine());
+    }
+
+    private Reply send(PbftClient client, KvOperation operation, ReadMode mode, ClientConfig config) {
+        PrintWriter err = spec.commandLine().getErr();
+        try {
             Bytes payload = operation.encode();
-            reply = mode == ReadMode.FAST ? client.query(payload, mode) : client.call(payload);
+            return mode == ReadMode.FAST ? client.query(payload, mode) : client.call(payload);
         } catch (OperationFailedException e) {
             options.saveReceipt(e.receipt(), config, err);
-            throw CliException.failed("the service rejected the operation: " + e.getMessage());
+            String message = "the service rejected the operation: " + e.getMessage();
+            // For these operations, a negative result means an absent key or a lost race.
+            throw operation instanceof KvOperation.Get || operation instanceof KvOperation.CompareAndSet
+                    ? CliException.usage(message)
+                    : CliException.failed(message);
         } catch (RejectedException e) {
             options.saveReceipt(e.receipt(), config, err);
             if (e.reason() == RejectedException.Reason.SESSION_IN_FUTURE
@@ -96,23 +142,6 @@ public abstract class KvCommand implements Callable<Integer> {
                                     + " executed, at most once"),
                     e);
         }
-        options.saveReceipt(reply.receipt(), config, err);
-        ObjectNode document = Json.object();
-        PrintWriter out = spec.commandLine().getOut();
-        document.put("ok", true);
-        int exit = printResult(
-                KvResult.decode(reply.result()),
-                options.json() ? new PrintWriter(PrintWriter.nullWriter()) : out,
-                document);
-        if (options.json()) {
-            document.put("ok", exit == Exit.OK);
-            document.put("seq", reply.seq());
-            document.put("timeMillis", reply.timeMillis());
-            options.receiptFile().ifPresent(file -> document.put("receipt", file.toString()));
-            Json.print(out, document);
-        }
-        out.flush();
-        return exit;
     }
 
     private static String clockAheadMessage(long agreedMillis) {

@@ -1,6 +1,7 @@
 package io.pbft.cli.kv;
 
 import com.fasterxml.jackson.databind.node.ObjectNode;
+import io.pbft.cli.text.Encoding;
 import io.pbft.crypto.Bytes;
 import io.pbft.protocol.kv.KvOperation;
 import io.pbft.protocol.kv.KvResult;
@@ -62,6 +63,10 @@ public final class PutCommand extends KvCommand {
     private Bytes readValue() {
         if (value != null && !value.equals("-")) {
             return encodingOptions().decodeArgument("VALUE", value);
+        }
+        if (file.isEmpty() && encodingOptions().encoding() != Encoding.TEXT) {
+            throw new IllegalArgumentException("--encoding does not apply to standard input. Pass the encoded value"
+                    + " as an argument, or store the input byte for byte with --file /dev/stdin");
         }
         try (InputStream in = file.isPresent() ? Files.newInputStream(file.get()) : System.in) {
             // Read one extra byte to detect an oversized value.

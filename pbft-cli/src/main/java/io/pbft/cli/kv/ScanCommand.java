@@ -8,6 +8,7 @@ import io.pbft.client.ReadMode;
 import io.pbft.crypto.Bytes;
 import io.pbft.protocol.kv.KvOperation;
 import io.pbft.protocol.kv.KvResult;
+import io.pbft.support.CliException;
 import io.pbft.support.Exit;
 import io.pbft.support.text.TerminalText;
 import java.io.PrintWriter;
@@ -29,8 +30,8 @@ import picocli.CommandLine.Parameters;
             "  pbft scan --dir D user/ --limit 100",
             "  pbft scan --dir D user/ --limit 100 --after user/zoe",
             "",
-            "Each scan reads a consistent snapshot. If more keys remain, a notice on standard error"
-                    + " shows how to continue.",
+            "Each page of up to 1000 keys or 256 KiB is a consistent snapshot, and a receipt covers one page. If"
+                    + " keys remain, a notice on standard error shows how to continue.",
             "Control characters and bytes that are not text are shown as \\n, \\t, \\x00;",
             "--encoding and --json show every byte."
         })
@@ -46,12 +47,8 @@ public final class ScanCommand extends KvCommand {
             description = "The key prefix (default: all keys).")
     private String prefix;
 
-    @Option(
-            names = "--limit",
-            paramLabel = "N",
-            defaultValue = "1000",
-            description = "Maximum number of keys, up to 1000 (${DEFAULT-VALUE}).")
-    private int limit;
+    @Option(names = "--limit", paramLabel = "N", description = "Print at most N keys (default: all).")
+    private int limit = Integer.MAX_VALUE;
 
     @Option(names = "--after", paramLabel = "KEY", description = "Return only keys that sort after KEY.")
     private @Nullable String after;
@@ -59,15 +56,29 @@ public final class ScanCommand extends KvCommand {
     @Option(names = "--after-hex", paramLabel = "HEX", description = "Like --after, with the key in hexadecimal.")
     private @Nullable String afterHex;
 
+    private int printedCount;
+    private Optional<KvOperation> nextPage = Optional.empty();
+
     @Override
     KvOperation.Scan operation() {
+        CliException.checkRange("--limit", limit, 1, Integer.MAX_VALUE);
         if (after != null && afterHex != null) {
             throw new ParameterException(spec().commandLine(), "expected --after or --after-hex, found both");
         }
         Optional<Bytes> last = afterHex == null
                 ? Optional.ofNullable(after).map(word -> encodingOptions().decodeArgument("--after", word))
                 : Optional.of(Encoding.HEX.decode(afterHex));
-        return new KvOperation.Scan(encodingOptions().decodeArgument("PREFIX", prefix), last, limit);
+        return pageAfter(last);
+    }
+
+    private KvOperation.Scan pageAfter(Optional<Bytes> last) {
+        int entries = Math.min(limit - printedCount, KvOperation.SCAN_ENTRIES_MAX);
+        return new KvOperation.Scan(encodingOptions().decodeArgument("PREFIX", prefix), last, entries);
+    }
+
+    @Override
+    Optional<KvOperation> continuation() {
+        return nextPage;
     }
 
     @Override
@@ -80,19 +91,24 @@ public final class ScanCommand extends KvCommand {
         if (!(result instanceof KvResult.Entries found)) {
             throw unexpectedResultError(result);
         }
-        ArrayNode entries = document.putArray("entries");
+        ArrayNode entries = document.withArrayProperty("entries");
         for (KvResult.Entry entry : found.entries()) {
-            ObjectNode row = entries.addObject();
-            encodingOptions().putEncoded(row, "key", entry.key());
-            encodingOptions().putEncoded(row, "value", entry.value());
-            out.println(escapeForLine(entry.key()) + "\t" + escapeForLine(entry.value()));
+            if (options().json()) {
+                ObjectNode row = entries.addObject();
+                encodingOptions().putEncoded(row, "key", entry.key());
+                encodingOptions().putEncoded(row, "value", entry.value());
+            } else {
+                out.print(escapeForLine(entry.key()) + "\t" + escapeForLine(entry.value()) + System.lineSeparator());
+            }
         }
+        out.flush();
+        printedCount += found.entries().size();
         document.put("more", found.more());
-        if (found.more() && !found.entries().isEmpty()) {
-            Bytes last = found.entries().get(found.entries().size() - 1).key();
-            spec().commandLine().getErr().println("pbft: more keys remain. Continue with " + continuationOption(last));
+        nextPage = Optional.empty();
+        if (found.more()) {
+            return continueAfter(found.entries().get(found.entries().size() - 1).key());
         }
-        if (found.entries().isEmpty() && !found.more()) {
+        if (printedCount == 0) {
             KvOperation.Scan scan = operation();
             String behind = scan.after()
                     .map(key -> " after " + encodingOptions().formatForMessage(key))
@@ -100,6 +116,20 @@ public final class ScanCommand extends KvCommand {
             spec().commandLine()
                     .getErr()
                     .println(noKeysMessage(scan.prefix(), encodingOptions()::formatForMessage) + behind);
+        }
+        return Exit.OK;
+    }
+
+    private int continueAfter(Bytes last) {
+        PrintWriter err = spec().commandLine().getErr();
+        if (printedCount == limit) {
+            err.println("pbft: more keys remain. Continue with " + continuationOption(last));
+        } else if (options().receiptFile().isPresent()) {
+            err.println("pbft: the output is incomplete, because a receipt covers only one page. Pass --limit "
+                    + printedCount + " to request that page, and continue with " + continuationOption(last));
+            return Exit.USAGE;
+        } else {
+            nextPage = Optional.of(pageAfter(Optional.of(last)));
         }
         return Exit.OK;
     }

@@ -93,9 +93,9 @@ public final class WatchCommand implements Callable<Integer> {
 
     @Override
     public Integer call() throws Exception {
-        if (options.receiptFile().isPresent()) {
-            throw CliException.usage("--receipt does not apply to watch. Request the receipt with the command that"
-                    + " makes the change");
+        if (options.requestsReceipt()) {
+            throw CliException.usage(
+                    "a receipt does not apply to watch. Request it with the command that makes the" + " change");
         }
         if (limit.orElse(1L) < 1) {
             throw CliException.usage("--limit: expected at least 1, found " + limit.get());

@@ -53,7 +53,7 @@ class ImportEntryReaderTest {
                 FIRST + SECOND,
                 FIRST.replace(",", ",\n  ").replace("{", "{\n  ") + "\n" + SECOND,
                 "[\n" + FIRST + ",\n" + SECOND + "\n]\n",
-                FIRST.replace("{", "{\"extra\":{\"key\":[1]},\"valueBase64\":null,") + SECOND);
+                FIRST.replace("{", "{\"valueBase64\":null,") + SECOND);
     }
 
     @ParameterizedTest

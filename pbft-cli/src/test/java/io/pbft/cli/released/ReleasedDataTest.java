@@ -109,7 +109,7 @@ class ReleasedDataTest {
 
         assertThat(run("get", "--dir", dir, "--client", 1, "bill/1")).isEqualTo("paid");
         assertThat(CommandRun.of("get", "--dir", dir, "--client", 1, "greeting").exit())
-                .isEqualTo(Exit.NEGATIVE_RESULT);
+                .isEqualTo(Exit.USAGE);
         assertThat(run("get", "--dir", dir, "--client", 2, "visits")).isEqualTo("41");
         assertThat(CommandRun.of("incr", "--dir", dir, "--client", 2, "visits").exit())
                 .isEqualTo(Exit.NEGATIVE_RESULT);
