@@ -62,6 +62,15 @@ public final class TreeLog {
         }
     }
 
+    /** Deletes all events, so that the log continues after {@code counters.lastZxid}. */
+    static void clear(State state, TreeCounters counters) {
+        while (counters.logBytes > 0) {
+            deleteOldest(state, counters);
+        }
+        counters.oldestZxid = counters.lastZxid + 1;
+        counters.newestBlockBytes = 0;
+    }
+
     private static void deleteOldest(State state, TreeCounters counters) {
         long block = blockOf(counters.oldestZxid);
         int part = 0;
