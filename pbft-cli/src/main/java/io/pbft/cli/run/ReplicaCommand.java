@@ -1,5 +1,6 @@
 package io.pbft.cli.run;
 
+import io.pbft.cli.support.OutputFile;
 import io.pbft.checkpoint.StorageFailure;
 import io.pbft.cli.cluster.ClusterDirOption;
 import io.pbft.cli.cluster.ClusterDirectory;
@@ -285,6 +286,7 @@ public final class ReplicaCommand implements Callable<Integer> {
             throw CliException.usage(
                     "--trace: cannot write to " + file + ". Specify a writable file in an existing directory");
         }
+        OutputFile.requireReplaceable("--trace", file);
         return new TraceRecording(file);
     }
 
