@@ -1,16 +1,20 @@
 #!/usr/bin/env python3
 """Verifies pbft receipts. An independent implementation of docs/reference/receipts.md that needs only Python 3.
 
-    verify_receipt.py cluster.json FILE...
+    verify_receipt.py [--service NAME] [--request TEXT | --request-file FILE] [--max-age AGE] cluster.json FILE...
 
 FILE is a receipt, or an answer of the HTTP gateway that contains one. Prints one line per file: its verified contents
 as JSON, or the reason why it is invalid. Exits with 0 if all are valid, 1 if any is invalid, and 2 on a usage error.
+
+A signature does not show that a receipt answers your question, so the options state that question. The request must match
+byte for byte, and is required for an answer of the gateway. AGE is a number with the unit s, m, h or d, such as 5m.
 
 A receipt from a later era than cluster.json needs the transition proofs in FILE.eras or in the answer. A transition is
 accepted if a quorum of the earlier era signed it. Unlike `pbft verify`, this script does not check the approvals of
 administrators, organizations or recovery agents.
 """
 
+import argparse
 import base64
 import functools
 import hashlib
@@ -20,7 +24,9 @@ import os
 import re
 import struct
 import sys
+import time
 from collections import namedtuple
+from pathlib import Path
 
 OUTCOMES = {1: "EXECUTED", 2: "SESSION_EXPIRED", 3: "SESSION_IN_FUTURE", 4: "OUT_OF_WINDOW", 5: "FAILED", 6: "RESULTS_FULL"}
 CHECKPOINT, REPLY_ROOT, LINK, HISTORY = 5, 8, 33, 67
@@ -33,6 +39,7 @@ BYTES_MAX = 256 << 10
 LEAVES_MAX = 65536
 PATH_MAX = 32
 REPLICAS_MAX = 31
+SERVICE_NAME_MAX = 32
 
 Era = namedtuple("Era", "number id base keys")
 Head = namedtuple("Head", "seq state era boundary plan size root")
@@ -40,6 +47,10 @@ Head = namedtuple("Head", "seq state era boundary plan size root")
 
 class NotValid(Exception):
     """The receipt is invalid. The message gives the reason."""
+
+
+class UsageError(Exception):
+    """The arguments do not suffice for a verdict."""
 
 
 # Ed25519 (RFC 8032, section 5.1), in extended coordinates. Verification is the cofactored equation of section 5.1.7.
@@ -414,10 +425,39 @@ def verify_answer(config, content):
     return contents
 
 
-def verify_file(config, name):
-    with open(name, "rb") as file:
-        content = file.read()
+# The verifier's question.
+
+
+def describe_operation(operation):
+    """Returns the service and the request of an operation. Only a named service has a prefix."""
+    name = operation[2 : 2 + operation[1]] if len(operation) > 1 and operation[0] == 0xFF else b""
+    if re.fullmatch(rb"[a-z0-9-]{1,%d}" % SERVICE_NAME_MAX, name) and len(name) == operation[1]:
+        return name.decode(), operation[2 + len(name) :]
+    return "", operation
+
+
+def check_question(contents, question):
+    """Returns the contents with their service and request, or raises NotValid if they answer a different question."""
+    service, request = describe_operation(bytes.fromhex(contents["operation"]))
+    text = request.decode(errors="backslashreplace")
+    proven = "it proves the request %s (%d bytes) to the service %s" % (json.dumps(text), len(request), json.dumps(service))
+    if question.service is not None or question.request is not None:
+        require(service == (question.service or ""), "it is for a different service: " + proven)
+    require(question.request in (None, request), "it is for a different request: " + proven)
+    age = time.time() - contents["timeMillis"] / 1000
+    if question.max_age is not None:
+        require(abs(age) <= question.max_age, "its age of %d s is not within --max-age: %s" % (age, proven))
+    return dict(contents, service=service, request=text)
+
+
+def verify_file(config, name, question):
+    content = Path(name).read_bytes()
     if json.detect_encoding(content) != "utf-8" or content.lstrip().startswith(b"{"):
+        if question.request is None:
+            raise UsageError(
+                "cannot check %s, because a gateway could have returned the answer to a different request."
+                " Pass the request that you sent with --service and --request or --request-file" % name
+            )
         return verify_answer(config, content)
     if not os.path.exists(name + ".eras"):
         return verify(config, content)
@@ -425,16 +465,28 @@ def verify_file(config, name):
         return verify(config, content, eras)
 
 
-def main(arguments):
-    if len(arguments) < 3:
-        print(__doc__, file=sys.stderr)
-        return 2
-    with open(arguments[1], encoding="utf-8-sig") as file:
-        config = json.load(file)
+def seconds(age):
+    match = re.fullmatch(r"([0-9]+)([smhd])", age)
+    if not match:
+        raise argparse.ArgumentTypeError("expected a number with the unit s, m, h or d, such as 5m")
+    return int(match[1]) * {"s": 1, "m": 60, "h": 3600, "d": 86400}[match[2]]
+
+
+def main():
+    parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
+    parser.add_argument("config", metavar="cluster.json")
+    parser.add_argument("files", metavar="FILE", nargs="+")
+    parser.add_argument("--service", metavar="NAME")
+    request = parser.add_mutually_exclusive_group()
+    request.add_argument("--request", metavar="TEXT", type=os.fsencode)
+    request.add_argument("--request-file", metavar="FILE", dest="request", type=lambda name: Path(name).read_bytes())
+    parser.add_argument("--max-age", metavar="AGE", type=seconds)
+    arguments = parser.parse_intermixed_args()
+    config = json.loads(Path(arguments.config).read_bytes())
     exit_code = 0
-    for name in arguments[2:]:
+    for name in arguments.files:
         try:
-            print(json.dumps(verify_file(config, name)))
+            print(json.dumps(check_question(verify_file(config, name, arguments), arguments)))
         except NotValid as why:
             print("not valid: %s" % why)
             exit_code = 1
@@ -443,7 +495,10 @@ def main(arguments):
 
 if __name__ == "__main__":
     try:
-        sys.exit(main(sys.argv))
+        sys.exit(main())
+    except UsageError as error:
+        print(error, file=sys.stderr)
+        sys.exit(2)
     except (OSError, json.JSONDecodeError) as error:
         print("cannot read a file: %s" % error, file=sys.stderr)
         sys.exit(2)

@@ -171,7 +171,8 @@ class RunningClientTest {
                     .join()
                     .seq();
         }
-        List<Object> restore = new ArrayList<>(List.of("restore", "--accept-risks", "--dir", restored, backup));
+        List<Object> restore =
+                new ArrayList<>(List.of("restore", "--config", dir.resolve("cluster.json"), "--dir", restored, backup));
         FreePorts.reserveOn("127.0.0.1", 4).forEach(port -> restore.addAll(List.of("--replica", "127.0.0.1:" + port)));
         run(restore.toArray());
         try (Replicas successors = new Replicas()) {

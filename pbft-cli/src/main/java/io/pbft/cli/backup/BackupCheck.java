@@ -2,10 +2,16 @@ package io.pbft.cli.backup;
 
 import com.fasterxml.jackson.databind.node.ArrayNode;
 import com.fasterxml.jackson.databind.node.ObjectNode;
+import io.pbft.checkpoint.StateView;
+import io.pbft.checkpoint.tree.StateEntry;
 import io.pbft.cli.support.InputFile;
 import io.pbft.crypto.Bytes;
 import io.pbft.crypto.NativeProvider;
+import io.pbft.protocol.membership.FeatureLevel;
 import io.pbft.protocol.membership.RecoveredBatches;
+import io.pbft.protocol.membership.Release;
+import io.pbft.replica.core.replicated.StoredSettings;
+import io.pbft.replica.core.replicated.SystemEntry;
 import io.pbft.replica.recovery.MergedHistory;
 import io.pbft.replica.server.disk.BackupFile;
 import io.pbft.replica.text.PlainText;
@@ -20,6 +26,7 @@ import java.io.InputStream;
 import java.io.PrintWriter;
 import java.nio.file.Path;
 import java.time.Instant;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
@@ -54,10 +61,31 @@ public final class BackupCheck {
         return BackupFile.isBackup(start);
     }
 
-    /** The summary of a fully verified backup. */
-    record VerifiedBackup(JournalPlan journal, BackupFile.EntrySummary totals, List<String> warnings) {
+    /**
+     * The summary of a fully verified backup.
+     *
+     * @param settings the entry with the cluster's settings, if the state has one
+     */
+    record VerifiedBackup(
+            JournalPlan journal,
+            BackupFile.EntrySummary totals,
+            List<StateView.Entry> settings,
+            List<String> warnings) {
         BackupFile.Header header() {
             return journal.header();
+        }
+
+        /** Returns whether the backup records a quorum's confirmation. Releases before 0.7.0 recorded neither answer. */
+        boolean isUpToDate() {
+            int initial = FeatureLevel.initial(header().cluster().clusterId());
+            return journal.coverage().isUpToDate()
+                    && Math.max(initial, StoredSettings.featureLevelIn(settings)) >= Release.V0_7.generation();
+        }
+    }
+
+    private static void collectSettings(StateEntry entry, List<StateView.Entry> settings) {
+        if (entry.system() && SystemEntry.SETTINGS.matches(entry.key())) {
+            settings.add(new StateView.Entry(entry.key(), entry.value()));
         }
     }
 
@@ -76,8 +104,13 @@ public final class BackupCheck {
             JournalReplay replay = new JournalReplay(plan, options, err);
             ProgressReporter progress = new ProgressReporter(err, activity, head.entryCount());
             BackupFile.EntrySummary[] totals = new BackupFile.EntrySummary[1];
-            replay.run(entries -> totals[0] = BackupFile.readEntries(in, head, progress, entries), workParent, sink);
-            return new VerifiedBackup(plan, totals[0], replay.warnings());
+            List<StateView.Entry> settings = new ArrayList<>();
+            replay.run(
+                    entries -> totals[0] = BackupFile.readEntries(in, head, progress, entries), workParent, entry -> {
+                        collectSettings(entry, settings);
+                        sink.accept(entry);
+                    });
+            return new VerifiedBackup(plan, totals[0], settings, replay.warnings());
         }
     }
 
@@ -92,7 +125,10 @@ public final class BackupCheck {
             BackupFile.Header head = BackupFile.readHeader(data);
             JournalPlan plan = JournalPlan.verify(head, known, new JournalOptions());
             ProgressReporter progress = new ProgressReporter(err, "checked", head.entryCount());
-            whole = new VerifiedBackup(plan, BackupFile.readEntries(data, head, progress, entry -> {}), List.of());
+            List<StateView.Entry> settings = new ArrayList<>();
+            BackupFile.EntrySummary totals =
+                    BackupFile.readEntries(data, head, progress, entry -> collectSettings(entry, settings));
+            whole = new VerifiedBackup(plan, totals, settings, List.of());
         } catch (BackupFile.InvalidBackupException e) {
             document.put("valid", false);
             document.put("reason", e.getMessage());
@@ -103,12 +139,15 @@ public final class BackupCheck {
         long certified = whole.header().journal().batches().stream()
                 .filter(each -> outcomes.certifiedAt(each.certificate().seq()).isPresent())
                 .count();
-        document.put("valid", true).put("certifiedOutcomes", certified);
+        document.put("valid", known.isPresent())
+                .put("intact", true)
+                .put("upToDate", whole.isUpToDate())
+                .put("certifiedOutcomes", certified);
         addSummaryToJson(document, whole.header(), whole.totals());
         return new VerificationResult(
                 true,
                 List.of(
-                        "The backup is valid.",
+                        known.isPresent() ? "The backup is valid." : "The backup is intact, but it could be forged.",
                         describeContent(whole.header(), whole.totals())
                                 + (certified == 0 ? "" : " Batches with a certified outcome: " + certified + "."),
                         known.isPresent()
@@ -116,7 +155,11 @@ public final class BackupCheck {
                                         + " of the cluster signed this state."
                                 : "Replicas " + BackupTrust.signers(whole.header())
                                         + " signed it, according to the keys in the backup itself. To check"
-                                        + " that it comes from your cluster, add --config cluster.json"),
+                                        + " that it comes from your cluster, use --config cluster.json instead.",
+                        whole.isUpToDate()
+                                ? "According to the machine that wrote it, a quorum confirmed that it was up to date."
+                                : "It was not confirmed as up to date, so it may lack writes that were acknowledged"
+                                        + " before it was taken."),
                 document);
     }
 

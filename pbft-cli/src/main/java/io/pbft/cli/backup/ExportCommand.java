@@ -19,18 +19,27 @@ import io.pbft.crypto.NativeProvider;
 import io.pbft.protocol.Place;
 import io.pbft.protocol.kv.KvOperation;
 import io.pbft.protocol.kv.KvResult;
+import io.pbft.protocol.service.Service;
+import io.pbft.replica.VersionedService;
 import io.pbft.replica.driver.ReplayDriver;
 import io.pbft.replica.driver.StateWrite;
 import io.pbft.replica.server.disk.BackupFile;
+import io.pbft.replica.timer.TimerTable;
 import io.pbft.support.CliException;
 import io.pbft.support.Exit;
 import io.pbft.support.cluster.KnownEras;
 import io.pbft.support.text.ArgumentBytes;
 import io.pbft.support.text.Json;
+import io.pbft.support.text.Phrases;
 import java.io.BufferedInputStream;
+import java.io.BufferedWriter;
 import java.io.DataInputStream;
 import java.io.IOException;
 import java.io.PrintWriter;
+import java.io.Writer;
+import java.nio.channels.Channels;
+import java.nio.channels.FileChannel;
+import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -54,7 +63,8 @@ import picocli.CommandLine.Spec;
         description = {
             "Export the key-value service's keys, or a table, as JSON.",
             "Each line has one object. Binary data is encoded in Base64.",
-            "A live export may or may not include concurrent writes. Use --backup for a consistent snapshot.",
+            "A live export may or may not include concurrent writes. Use --backup for a consistent snapshot, which"
+                    + " is printed only after all of it has been verified.",
             "--table writes a consistent snapshot with one row per line, in no particular order. It reads --backup, or"
                     + " else a running replica in D."
         },
@@ -110,11 +120,15 @@ public final class ExportCommand implements Callable<Integer> {
     private String prefix;
 
     private long printedCount;
+    private long omittedCount;
 
     @Override
     public Integer call() {
         if (changes && (backup.isEmpty() || !prefix.isEmpty())) {
             throw CliException.usage("--changes needs --backup, and accepts no PREFIX");
+        }
+        if (backup.isEmpty() && journal.isPresent()) {
+            throw CliException.usage("the options for a journal apply only to --backup. Add it, or remove them");
         }
         NativeProvider.register();
         PrintWriter out = spec.commandLine().getOut();
@@ -132,20 +146,71 @@ public final class ExportCommand implements Callable<Integer> {
             return Exit.OK;
         }
         Bytes beginning = ArgumentBytes.toBytes(prefix);
-        if (backup.isPresent()) {
-            readBackup(entry -> {
-                if (!entry.system() && entry.key().startsWith(beginning)) {
-                    print(out, entry.key(), entry.value());
-                }
-            });
+        if (changes) {
+            readBackup(entry -> {});
+        } else if (backup.isPresent()) {
+            exportFromBackup(beginning, out);
         } else {
             exportFromCluster(identity.config().withDeadline(PAGE_TIMEOUT), beginning, out);
         }
         requireNoWriteError(out);
+        if (omittedCount > 0) {
+            spec.commandLine().getErr().println("pbft: note: left out the entries of other services: " + omittedCount);
+        }
         if (printedCount == 0 && !changes) {
             spec.commandLine().getErr().println(KvCommand.noKeysMessage(beginning, Json::quoteForTerminal));
         }
         return Exit.OK;
+    }
+
+    /** Buffers the lines in a private file, because only the last entry of a backup shows whether any of them is genuine. */
+    private void exportFromBackup(Bytes beginning, PrintWriter out) {
+        Path work = workDirectory();
+        try (FileChannel buffer = TemporaryFile.open(work)) {
+            Writer lines = new BufferedWriter(Channels.newWriter(buffer, StandardCharsets.UTF_8));
+            readBackup(entry -> {
+                if (entry.system() || !entry.key().startsWith(beginning)) {
+                    return;
+                }
+                if (isOfOtherService(entry.key())) {
+                    omittedCount++;
+                } else {
+                    try {
+                        lines.append(JsonLines.formatEntry(entry.key(), entry.value()))
+                                .append(System.lineSeparator());
+                    } catch (IOException e) {
+                        throw bufferError(work, e);
+                    }
+                    printedCount++;
+                }
+            });
+            lines.flush();
+            Channels.newReader(buffer.position(0), StandardCharsets.UTF_8).transferTo(out);
+        } catch (IOException e) {
+            throw bufferError(work, e);
+        }
+    }
+
+    private static CliException bufferError(Path work, IOException cause) {
+        return CliException.usage(
+                "cannot buffer the export in " + work.toAbsolutePath() + ": " + Phrases.describeFileError(cause)
+                        + ". Run the command in a directory with free space for the output",
+                cause);
+    }
+
+    /** The system's temporary directory is the second choice, because it is often small or in memory. */
+    private static Path workDirectory() {
+        return Path.of(Files.isWritable(Path.of(".")) ? "." : System.getProperty("java.io.tmpdir"));
+    }
+
+    /**
+     * Returns whether a named service or a layer owns the key. Any other key is exported even if it starts with the reserved
+     * byte, which an embedded key-value service without named services allows.
+     */
+    private static boolean isOfOtherService(Bytes key) {
+        return !Service.withoutPrefix(key).equals(key)
+                || key.equals(VersionedService.ACTIVE_VERSION_KEY)
+                || key.startsWith(TimerTable.KEY_PREFIX);
     }
 
     private long readReplica(Consumer<StateEntry> sink) {
@@ -176,25 +241,17 @@ public final class ExportCommand implements Callable<Integer> {
             }
             KnownEras known = KnownEras.loadBeside(directory.configFile(), directory.readNewestConfig());
             PrintWriter err = spec.commandLine().getErr();
-            // The system's temporary directory is the second choice, because it is often small or in memory.
-            Path work = Path.of(Files.isWritable(Path.of(".")) ? "." : System.getProperty("java.io.tmpdir"));
+            Path work = workDirectory();
             if (changes) {
                 printChanges(new DataInputStream(in), known, work, out, err);
                 return 0;
             }
             BackupCheck.VerifiedBackup verified =
                     new BackupCheck.Reader(Optional.of(known), journal, work, err).read(in, "exported", sink::accept);
-            List<String> warnings = verified.warnings();
-            if (table != null) {
-                risks.confirm(warnings);
-            } else {
-                risks.confirmOutput(warnings);
-            }
+            risks.confirm(verified.warnings());
             return verified.journal().lastSeq();
         } catch (BackupFile.InvalidBackupException e) {
-            out.flush();
-            throw CliException.failed(
-                    "this backup cannot be used: " + e.getMessage() + ". Discard any output, because it is unverified");
+            throw CliException.failed("this backup cannot be used: " + e.getMessage());
         } catch (IOException e) {
             throw file.readError(e);
         }

@@ -33,6 +33,10 @@ public final class JournalOptions {
                     + " journal. This may contradict an acknowledged result.")
     boolean allowsDifferentOutcomes;
 
+    boolean isPresent() {
+        return !otherBackups.isEmpty() || !services.isEmpty() || lastSeq.isPresent() || allowsDifferentOutcomes;
+    }
+
     /** Returns a copy with further backups and jars, for commands that have their own options for them. */
     public JournalOptions with(List<Path> backups, List<Path> jars) {
         JournalOptions copy = new JournalOptions();

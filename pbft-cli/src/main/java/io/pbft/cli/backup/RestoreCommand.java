@@ -8,20 +8,21 @@ import io.pbft.cli.cluster.InitCommand;
 import io.pbft.cli.cluster.LayoutOptions;
 import io.pbft.cli.support.InputFile;
 import io.pbft.cli.support.RiskOptions;
+import io.pbft.gateway.KeyInheritance;
 import io.pbft.protocol.ClusterConfig;
 import io.pbft.protocol.membership.ClusterIds;
-import io.pbft.protocol.membership.FeatureLevel;
 import io.pbft.protocol.membership.RecoveredBatches;
-import io.pbft.protocol.membership.Release;
-import io.pbft.replica.core.replicated.StoredSettings;
 import io.pbft.replica.core.replicated.SystemEntry;
 import io.pbft.replica.server.disk.BackupFile;
 import io.pbft.replica.server.files.DurableFile;
+import io.pbft.replica.service.Services;
 import io.pbft.support.CliException;
 import io.pbft.support.Exit;
 import io.pbft.support.cluster.KnownEras;
 import io.pbft.support.text.Json;
 import io.pbft.support.text.Phrases;
+import io.pbft.zookeeper.tree.TreeRequest;
+import io.pbft.zookeeper.tree.internal.RestoredTree;
 import java.io.BufferedInputStream;
 import java.io.IOException;
 import java.io.InputStream;
@@ -30,7 +31,6 @@ import java.nio.channels.Channels;
 import java.nio.channels.FileChannel;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.nio.file.StandardOpenOption;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
@@ -49,14 +49,15 @@ import picocli.CommandLine.Spec;
         description = {
             "Create a new cluster from a backup.",
             "All replicas, clients and administrators get new keys, so the old cluster's keys do not"
-                    + " work. All application data is restored, and the agreed time continues from the backup.",
+                    + " work. All application data is restored, clients keep their IDs, permissions and revocations,"
+                    + " and the agreed time continues from the backup.",
             "A charter is dropped. To keep it, found a successor with 'pbft genesis build --backup'."
         },
         footer = {
             "Examples:",
-            "  zstd -dc monday.backup.zst | pbft restore --keep-clients \\",
-            "      --dir NEW --config OLD/cluster.json -",
-            "  pbft restore --keep-clients --dir NEW --config OLD/cluster.json \\",
+            "  zstd -dc monday.backup.zst |",
+            "      pbft restore --dir NEW --config OLD/cluster.json -",
+            "  pbft restore --dir NEW --config OLD/cluster.json \\",
             "      0.backup --other-backup 1.backup --other-backup 2.backup \\",
             "      --replica a.example:7000 --replica b.example:7000 \\",
             "      --replica c.example:7000 --replica d.example:7000",
@@ -90,12 +91,8 @@ public final class RestoreCommand implements Callable<Integer> {
     @Mixin
     private RiskOptions risks;
 
-    @Option(
-            names = "--config",
-            paramLabel = "cluster.json",
-            description = "Require the backup to come from this cluster. By default, the keys in the backup itself"
-                    + " are trusted.")
-    private Optional<Path> trustedConfigFile = Optional.empty();
+    @Mixin
+    private TrustOptions trust;
 
     @Option(
             names = "--keep-etcd-revision",
@@ -119,7 +116,7 @@ public final class RestoreCommand implements Callable<Integer> {
             if (!BackupCheck.isBackup(input, in)) {
                 throw CliException.usage(input + " is not a backup. Create one with 'pbft backup'");
             }
-            Optional<KnownEras> known = trustedConfigFile.map(KnownEras::read);
+            Optional<KnownEras> known = trust.forBackup();
             ClusterDirectory clusterDir = dir.clusterDirectory();
             ClusterDirectory.Layout planned = layoutOptions.layout();
             // The backup is read twice, so that nothing is created before all of it has been verified.
@@ -162,8 +159,7 @@ public final class RestoreCommand implements Callable<Integer> {
             timers.inspect(entry);
             // The other known entries need no check, and the cached replies among them can be large.
             if (entry.system()
-                    && (SystemEntry.SETTINGS.matches(entry.key())
-                            || SystemEntry.REGISTRATION.matches(entry.key())
+                    && (SystemEntry.REGISTRATION.matches(entry.key())
                             || RestoredClients.isQuota(entry.key())
                             || SystemEntry.find(entry.key()).isEmpty())) {
                 system.add(new StateView.Entry(entry.key(), entry.value()));
@@ -173,24 +169,19 @@ public final class RestoreCommand implements Callable<Integer> {
         system.forEach(entry -> clients.inspect(entry.key(), entry.value()));
         ClusterConfig source = verified.header().cluster();
         List<String> found = new ArrayList<>(verified.warnings());
-        int level = Math.max(FeatureLevel.initial(source.clusterId()), StoredSettings.featureLevelIn(system));
-        if (verified.journal().coverage().isUpToDate() && level < Release.V0_7.generation()) {
+        if (verified.journal().coverage().isUpToDate() && !verified.isUpToDate()) {
             found.add("The backup may be from a release before 0.7.0, which did not record whether its replica was"
                     + " stopped or behind, so it could lack acknowledged writes. If the old data directories exist,"
                     + " stop their replicas, back up each one with this release, and use --other-backup.");
-        }
-        if (known.isEmpty()) {
-            found.add("The backup could be forged, because it was verified only with the keys that it lists itself."
-                    + " Pass the old cluster.json as --config.");
         }
         found.addAll(RiskOptions.wildcardRisks(planned.replicaAddresses()));
         if (source.charter().exists()) {
             found.add("The cluster will be restored without its charter, so one administrator will control the data of"
                     + " all organizations. To keep the charter, found a successor with 'pbft genesis build --backup'.");
         }
-        clients.risk(source, planned).ifPresent(found::add);
+        clients.ownerRisk().ifPresent(found::add);
         clients.quotaRisk().ifPresent(found::add);
-        timers.checkDecision(clients).ifPresent(found::add);
+        timers.decide(clients.revokedIds());
         risks.confirm(found);
         return source;
     }
@@ -209,9 +200,7 @@ public final class RestoreCommand implements Callable<Integer> {
         Path directory = nearestDirectory(target);
         FileChannel copy = null;
         try {
-            Path temporary = Files.createTempFile(directory, "restore", ".tmp");
-            copy = FileChannel.open(
-                    temporary, StandardOpenOption.READ, StandardOpenOption.WRITE, StandardOpenOption.DELETE_ON_CLOSE);
+            copy = TemporaryFile.open(directory);
             in.transferTo(Channels.newOutputStream(copy));
             return copy;
         } catch (IOException e) {
@@ -254,8 +243,13 @@ public final class RestoreCommand implements Callable<Integer> {
                 spec.commandLine().getErr().println("copying the state to the other replicas");
                 spec.commandLine().getErr().flush();
             }
-            OptionalLong etcdRevision =
-                    EtcdRestoreMigration.apply(replicas.state(), !keepEtcdRevision, System.currentTimeMillis());
+            long now = System.currentTimeMillis();
+            OptionalLong etcdRevision = EtcdRestoreMigration.apply(replicas.state(), !keepEtcdRevision, now);
+            Services.migration(TreeRequest.SERVICE, tree -> RestoredTree.advance(tree, now))
+                    .accept(replicas.state());
+            for (ClusterConfig.ClientInfo client : cluster.clients()) {
+                KeyInheritance.markRestored(clusterDir.clientDirectory(client.id()), now);
+            }
             return new RestoreResult(backup, replicas.finish(backup.journal().lastSeq()), etcdRevision);
         } catch (IOException e) {
             throw CliException.usage(
@@ -283,7 +277,7 @@ public final class RestoreCommand implements Callable<Integer> {
             out.println("Restored the backup to a new cluster of " + InitCommand.describeQuorum(cluster.quorum())
                     + " in " + clusterDir.path() + ". Start it with: pbft up --dir " + clusterDir.path());
             out.println("Give each directory client-J only to the earlier holder of ID J. A gateway must keep its old"
-                    + " data directory and start once with --earlier-keys adopt, or retries will execute again.");
+                    + " data directory and start once with --earlier-keys adopt.");
             if (!batches.executed().isEmpty()) {
                 out.println("It includes " + RecoveredBatches.describe(batches.executed()) + " from the journal.");
             }

@@ -3,15 +3,12 @@ package io.pbft.cli.backup;
 import io.pbft.cli.cluster.ClusterDirectory.Layout;
 import io.pbft.crypto.Bytes;
 import io.pbft.protocol.ClusterConfig;
-import io.pbft.protocol.Limits;
 import io.pbft.protocol.NodeId;
-import io.pbft.protocol.Rights;
 import io.pbft.protocol.membership.Registration;
 import io.pbft.protocol.wire.WireReader;
 import io.pbft.protocol.wire.WireWriter;
 import io.pbft.replica.core.GenesisRegistry;
 import io.pbft.replica.core.replicated.SystemEntry;
-import io.pbft.support.CliException;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
@@ -20,13 +17,11 @@ import java.util.function.BiConsumer;
 import java.util.stream.Stream;
 import picocli.CommandLine.Option;
 
-/** Prevents a restore from giving an old client's ID, and the data that services store for it, to a different client. */
+/** Restores each client's ID, name, permissions and revocation with a new key, because services store data for these IDs. */
 final class RestoredClients {
-    @Option(
-            names = "--keep-clients",
-            description = "Create a new key for each old client, and keep its ID, name, permissions and timers. Revoked"
-                    + " clients stay revoked, and lose their timers. By default, the IDs are assigned again.")
-    boolean areKept;
+    /** Scripts that follow the manual of 0.9.0 pass this option. */
+    @Option(names = "--keep-clients", hidden = true)
+    boolean isRequested;
 
     /** The old clients, by the keys of their system entries. */
     private final Map<Bytes, Registration> registered = new TreeMap<>();
@@ -61,19 +56,7 @@ final class RestoredClients {
                 .toList();
     }
 
-    /** Returns a warning if an old ID would be free, gain permissions or lose its organization. */
-    Optional<String> risk(ClusterConfig source, Layout planned) {
-        boolean isSame = planned.clientCount() >= oldCount(source)
-                && registered.values().stream()
-                        .allMatch(old -> old.active() && old.rights().equals(Rights.ALL));
-        return areKept || isSame
-                ? ownerRisk()
-                : Optional.of("The client IDs below " + oldCount(source) + " will be assigned again, without their"
-                        + " restrictions and revocations. Their new holders will own any data that a service stores for"
-                        + " these IDs. Pass --keep-clients.");
-    }
-
-    private Optional<String> ownerRisk() {
+    Optional<String> ownerRisk() {
         return registered.values().stream().anyMatch(old -> !old.owner().isEmpty())
                 ? Optional.of("The clients will belong to no organization, so services will see callers such as"
                         + " client:3 and may deny them access. Found a successor instead, or run 'pbft org adopt' with"
@@ -88,26 +71,23 @@ final class RestoredClients {
     }
 
     Layout addTo(Layout planned, ClusterConfig source) {
-        int count = Math.max(planned.clientCount(), areKept ? oldCount(source) : 0);
-        CliException.checkRange("the number of clients for --keep-clients", count, 1, Limits.CLIENTS_MAX);
+        int count = Math.max(planned.clientCount(), oldCount(source));
         return new Layout(planned.replicaAddresses(), count, planned.disabledServices(), planned.ledger());
     }
 
     /** Passes the system entries of the kept clients, with their keys in the new cluster, to {@code sink}. */
     void write(ClusterConfig cluster, BiConsumer<Bytes, Bytes> sink) {
-        if (areKept) {
-            registered.forEach((key, old) -> {
-                WireWriter value = new WireWriter();
-                new Registration(
-                                old.id(),
-                                cluster.key(NodeId.client(old.id())),
-                                old.name(),
-                                old.rights(),
-                                old.active(),
-                                GenesisRegistry.FIRST_CONFIGURATION_NUMBER)
-                        .put(value);
-                sink.accept(key, value.toBytes());
-            });
-        }
+        registered.forEach((key, old) -> {
+            WireWriter value = new WireWriter();
+            new Registration(
+                            old.id(),
+                            cluster.key(NodeId.client(old.id())),
+                            old.name(),
+                            old.rights(),
+                            old.active(),
+                            GenesisRegistry.FIRST_CONFIGURATION_NUMBER)
+                    .put(value);
+            sink.accept(key, value.toBytes());
+        });
     }
 }

@@ -33,9 +33,9 @@ import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.Callable;
 import picocli.CommandLine.Command;
+import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Model.CommandSpec;
 import picocli.CommandLine.Option;
-import picocli.CommandLine.ParameterException;
 import picocli.CommandLine.Parameters;
 import picocli.CommandLine.Spec;
 
@@ -53,20 +53,23 @@ import picocli.CommandLine.Spec;
             "  pbft verify --config my-cluster/cluster.json put.receipt",
             "  pbft verify --config my-cluster/cluster.json monday.backup",
             "  pbft verify --config genesis.json --head mine.head greeting.proof",
-            "  pbft verify monday.backup        check integrity, but not origin"
+            "  pbft verify --config genesis.json --service bank --max-age 5m \\",
+            "      --request-file transfer.json transfer.receipt"
         })
 public final class VerifyCommand implements Callable<Integer> {
     /** Two frames of the maximum size, plus a margin. */
     private static final int FILE_BYTES_MAX = 72 << 20;
 
+    private static final Bytes RECEIPT_MAGIC = Bytes.utf8("PBFTRCPT");
+
     @Spec
     private CommandSpec spec;
 
-    @Option(
-            names = "--config",
-            paramLabel = "cluster.json",
-            description = "The trusted cluster configuration. Optional only for a backup.")
-    private Optional<Path> trustedConfigFile = Optional.empty();
+    @Mixin
+    private TrustOptions trust;
+
+    @Mixin
+    private ReceiptQuestion question;
 
     @Option(
             names = "--head",
@@ -90,7 +93,7 @@ public final class VerifyCommand implements Callable<Integer> {
             throw CliException.usage(
                     file + " is a directory; expected a receipt, evidence or a backup, one file at a time");
         }
-        VerificationResult finding = verify(new InputFile(file), trustedConfigFile.map(KnownEras::read));
+        VerificationResult finding = verify(new InputFile(file));
         if (json) {
             Json.print(spec.commandLine().getOut(), finding.document());
         } else {
@@ -102,18 +105,22 @@ public final class VerifyCommand implements Callable<Integer> {
         return finding.valid() ? Exit.OK : Exit.NEGATIVE_RESULT;
     }
 
-    private VerificationResult verify(InputFile input, Optional<KnownEras> known) {
+    private VerificationResult verify(InputFile input) {
         PrintWriter err = spec.commandLine().getErr();
         try (BufferedInputStream in = input.open()) {
             boolean isProof = InputFile.peek(in, ProofFile.MAGIC.size()).equals(ProofFile.MAGIC);
             if (headFile.isPresent() && !isProof) {
                 throw CliException.usage("--head applies only to a ledger proof, and " + input + " is not one");
             }
-            if (BackupCheck.isBackup(input, in)) {
-                return BackupCheck.verify(in, known, err);
+            if (question.isPresent()
+                    && !InputFile.peek(in, RECEIPT_MAGIC.size()).equals(RECEIPT_MAGIC)) {
+                throw CliException.usage("--service, --request, --request-file and --max-age apply only to a receipt,"
+                        + " and " + input + " is not one");
             }
-            KnownEras eras = known.orElseThrow(() ->
-                    new ParameterException(spec.commandLine(), "Missing required option: '--config=cluster.json'"));
+            if (BackupCheck.isBackup(input, in)) {
+                return BackupCheck.verify(in, trust.forBackup(), err);
+            }
+            KnownEras eras = trust.required();
             if (isProof) {
                 return ProofCheck.verify(eras.trustedConfig(), in, headFile.map(HeadFile::read));
             }
@@ -165,6 +172,8 @@ public final class VerifyCommand implements Callable<Integer> {
         String operation = OperationText.operation(client, receipt.operation());
         String result =
                 OperationText.result(client, receipt.operation(), receipt.leaf().outcome(), receipt.result());
+        Optional<String> mismatch = question.mismatch(receipt);
+        mismatch.ifPresent(reason -> document.put("valid", false).put("reason", reason));
         document.put("client", client);
         document.put("seq", receipt.leaf().seq());
         document.put("timeMillis", receipt.leaf().timeMillis());
@@ -175,9 +184,10 @@ public final class VerifyCommand implements Callable<Integer> {
         document.put("resultHex", receipt.result().toHex());
         signed.forEach(document.putArray("replicas")::add);
         return new VerificationResult(
-                true,
+                mismatch.isEmpty(),
                 List.of(
-                        "The receipt is valid.",
+                        mismatch.map(reason -> "The receipt does not answer your question: " + reason + ".")
+                                .orElse("The receipt is valid."),
                         "Client " + client + " requested: " + operation,
                         "It was ordered at sequence number " + receipt.leaf().seq() + ", at the agreed time "
                                 + Instant.ofEpochMilli(receipt.leaf().timeMillis()) + ", and the result was: " + result,

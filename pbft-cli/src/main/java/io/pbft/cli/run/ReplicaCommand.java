@@ -1,6 +1,5 @@
 package io.pbft.cli.run;
 
-import io.pbft.cli.support.OutputFile;
 import io.pbft.checkpoint.StorageFailure;
 import io.pbft.cli.cluster.ClusterDirOption;
 import io.pbft.cli.cluster.ClusterDirectory;
@@ -9,6 +8,7 @@ import io.pbft.cli.probe.StartGuard;
 import io.pbft.cli.service.ServiceOptions;
 import io.pbft.cli.support.HostPort;
 import io.pbft.cli.support.LogSetup;
+import io.pbft.cli.support.OutputFile;
 import io.pbft.cli.support.RiskOptions;
 import io.pbft.cli.support.ServerOutput;
 import io.pbft.cli.support.ShutdownSignal;

@@ -51,14 +51,6 @@ public final class RiskOptions {
         }
     }
 
-    /** Works like {@link #confirm} without a prompt, for a command that has already printed its output. */
-    public void confirmOutput(List<String> risks) {
-        print(risks);
-        if (!risks.isEmpty() && !accepted) {
-            throw CliException.failed("do not rely on the output, because of the warning above. " + REMEDY);
-        }
-    }
-
     /** Refuses without a prompt, because a server may be unattended. It exits with 2, so systemd does not retry. */
     public void confirmStart(String risk) {
         print(List.of(risk));

@@ -83,8 +83,15 @@ class EmbeddedBackupTest {
         assertThat(export.exit()).as(export.err()).isZero();
         assertThat(export.out()).contains("early").doesNotContain("late");
         assertThat(export.err()).contains("is left out, with operations", "were embedded");
-        JsonNode restored = Json.parse(
-                ClusterFixture.run("restore", "--accept-risks", "--dir", temp.resolve("new"), "--json", backup));
+        JsonNode restored = Json.parse(ClusterFixture.run(
+                "restore",
+                "--accept-risks",
+                "--config",
+                dir.resolve("cluster.json"),
+                "--dir",
+                temp.resolve("new"),
+                "--json",
+                backup));
         assertThat(restored.required("omitted")).isNotEmpty();
 
         Path jars = Files.createDirectory(temp.resolve("jars"));

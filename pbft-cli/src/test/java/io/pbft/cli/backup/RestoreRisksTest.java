@@ -15,6 +15,7 @@ import io.pbft.replica.server.ReplicaFolder;
 import io.pbft.replica.server.files.RejoinMarker;
 import io.pbft.support.text.Json;
 import java.io.IOException;
+import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
@@ -49,6 +50,7 @@ class RestoreRisksTest {
             run("client", "add", "--dir", old, "--name", "shop", "--prefix", "shop/");
             run("client", "add", "--dir", old, "--name", "former");
             run("client", "revoke", "--dir", old, 2);
+            run("put", "--dir", old, "account", "balance-100");
             run("backup", "--dir", old, "--id", 3, old.resolve("live"));
             lost.stop(3);
             run("put", "--dir", old, "late", "acknowledged");
@@ -61,6 +63,11 @@ class RestoreRisksTest {
     @Test
     void exportOfOneStoppedReplicaFails() {
         assertRefused(CommandRun.of("export", "--dir", old, "--backup", old.resolve("stopped-3")), "journals of 1 ");
+        assertThat(CommandRun.of("export", "--dir", old, "--backup", old.resolve("stopped-3"))
+                        .out())
+                .isEmpty();
+        assertThat(CommandRun.of("export", "--dir", old, "--replay-until", 1).err())
+                .contains("only to --backup");
     }
 
     @Test
@@ -74,10 +81,10 @@ class RestoreRisksTest {
         Path stale = old.resolve("stopped-3");
         assertRefused(CommandRun.of("restore", "--keep-clients", config(), "--dir", restored, stale), "journals of 1 ");
 
-        CommandRun restore = CommandRun.of("restore", "--accept-risks", "--dir", restored, stale);
+        CommandRun restore = CommandRun.of("restore", "--accept-risks", config(), "--dir", restored, stale);
 
         assertThat(restore.exit()).isZero();
-        assertThat(restore.err()).contains("every acknowledged write", "could be forged", "--keep-clients");
+        assertThat(restore.err()).contains("every acknowledged write");
     }
 
     @Test
@@ -92,11 +99,45 @@ class RestoreRisksTest {
     }
 
     @Test
-    void restoreNeedsTrustedKeysAndTheOldClients() {
+    void backupIsNeverValidWithItsOwnKeys() {
         Path backup = old.resolve("live");
 
-        assertRefused(CommandRun.of("restore", "--dir", restored, "--keep-clients", backup), "forged");
-        assertRefused(CommandRun.of("restore", "--dir", restored, config(), "--clients=3", backup), "--keep-clients");
+        assertThat(List.of(
+                        CommandRun.of("restore", "--accept-risks", "--dir", restored, backup),
+                        CommandRun.of("verify", "--json", backup)))
+                .allMatch(command -> command.exit() == 2 && command.out().isEmpty())
+                .allMatch(command ->
+                        command.err().contains("--config") && command.err().contains("--trust-backup-keys"));
+        assertThat(restored).isEmptyDirectory();
+        assertThat(run("verify", "--json", "--trust-backup-keys", backup))
+                .contains("\"valid\":false", "\"intact\":true");
+        assertThat(run("verify", "--trust-backup-keys", backup)).doesNotContain("valid");
+    }
+
+    @Test
+    void verifyReportsWhetherABackupWasUpToDate() {
+        assertThat(run("verify", "--json", config(), old.resolve("live"))).contains("\"upToDate\":true");
+        assertThat(run("verify", "--json", config(), old.resolve("stopped-0"))).contains("\"upToDate\":false");
+        assertThat(run("verify", config(), old.resolve("stopped-0"))).contains("not confirmed as up to date");
+    }
+
+    @Test
+    void exportOfAForgedBackupPrintsNothing() throws IOException {
+        String genuine = Files.readString(old.resolve("live"), StandardCharsets.ISO_8859_1);
+        assertThat(run("export", "--dir", old, "--backup", old.resolve("live"))).contains("balance-100");
+        Path forged = Files.writeString(
+                old.resolve("forged"), genuine.replace("balance-100", "balance-999"), StandardCharsets.ISO_8859_1);
+
+        CommandRun export = CommandRun.of("export", "--dir", old, "--backup", forged);
+
+        assertThat(export.exit()).isEqualTo(1);
+        assertThat(export.out()).isEmpty();
+    }
+
+    @Test
+    void restoreRefusesAWildcardAddress() {
+        Path backup = old.resolve("live");
+
         assertRefused(
                 CommandRun.of("restore", "--dir", restored, config(), "--keep-clients", "--host=0.0.0.0", backup),
                 "is a wildcard");
@@ -113,7 +154,7 @@ class RestoreRisksTest {
         run("put", "--dir", restored, "--client", 1, "shop/a", "1");
         assertThat(CommandRun.of("get", "--dir", restored, "--client", 1, "late")
                         .exit())
-                .isEqualTo(1);
+                .isEqualTo(2);
         assertThat(run("config", "--dir", restored).lines())
                 .anyMatch(line -> line.contains("former") && line.contains("revoked"));
         run("client", "add", "--dir", restored);
@@ -121,7 +162,13 @@ class RestoreRisksTest {
 
         run("client", "quota", "--dir", restored, 1, "1MiB");
         run("backup", "--dir", restored, old.resolve("limited"));
-        assertThat(CommandRun.of("restore", "--dir", old.resolve("again"), old.resolve("limited"))
+        assertThat(CommandRun.of(
+                                "restore",
+                                "--config",
+                                restored.resolve("cluster.json"),
+                                "--dir",
+                                old.resolve("again"),
+                                old.resolve("limited"))
                         .err())
                 .contains("drops the clients' quotas");
     }
@@ -158,11 +205,11 @@ class RestoreRisksTest {
     private CommandRun restore(String... names) {
         List<Path> backups = Stream.of(names)
                 .map(old::resolve)
-                .sorted(Comparator.comparingLong(file -> -Json.parse(run("verify", "--json", file))
+                .sorted(Comparator.comparingLong(file -> -Json.parse(run("verify", "--json", config(), file))
                         .required("seq")
                         .asLong()))
                 .toList();
-        List<Object> words = new ArrayList<>(List.of("restore", "--keep-clients", config()));
+        List<Object> words = new ArrayList<>(List.of("restore", config()));
         words.addAll(List.of("--dir", restored, "--base-port", ClusterFixture.reserveFourPorts(), backups.get(0)));
         backups.stream().skip(1).forEach(other -> words.add("--other-backup=" + other));
         return CommandRun.of(words.toArray());

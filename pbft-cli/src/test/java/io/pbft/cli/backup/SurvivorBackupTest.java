@@ -262,7 +262,15 @@ class SurvivorBackupTest {
                 .contains("is valid");
         Path restored = temp.resolve("restored");
         CommandRun restore = CommandRun.of(
-                "restore", "--accept-risks", "--dir", restored, "--replay-service", jar, temp.resolve("last"));
+                "restore",
+                "--accept-risks",
+                "--config",
+                dir.resolve("cluster.json"),
+                "--dir",
+                restored,
+                "--replay-service",
+                jar,
+                temp.resolve("last"));
         assertThat(restore.exit()).isZero();
         assertThat(restore.err()).contains("replica IDs: [3]");
         dir = restored;

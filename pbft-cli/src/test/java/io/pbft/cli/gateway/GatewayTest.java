@@ -45,6 +45,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
+import java.util.Base64;
 import java.util.HashMap;
 import java.util.Iterator;
 import java.util.List;
@@ -78,7 +79,8 @@ class GatewayTest {
     private static final String KEY = "Idempotency-Key";
     private static final String LOCAL_CALLER = "Host: localhost\r\n" + TestToken.HEADER;
     private static final String BINARY = "application/octet-stream";
-    private static final KeyInheritance FIRST_CLUSTER = new KeyInheritance(Optional.empty(), Optional.empty());
+    private static final KeyInheritance FIRST_CLUSTER =
+            new KeyInheritance(Optional.empty(), Path.of("no-client"), Optional.empty());
     private static ShopCluster cluster;
 
     @TempDir
@@ -596,8 +598,10 @@ class GatewayTest {
         Stream<String> live = events("?numbers=string");
         String answer = post("echo/operations?numbers=string&receipt=true", "[{\"$number\":\"1.10\"},\"2\"]");
         assertThat(answer).contains("\"result\":[\"1.10\",\"2\"]");
-        assertThat(verifyAnswer(answer)).contains(Bytes.utf8("[1.10,\"2\"]").toHex());
-        assertThat(verifyAnswer(answer.replace("\"numbers\":\"string\",", ""))).startsWith("not valid");
+        assertThat(verifyAnswer("[1.10,\"2\"]", answer))
+                .contains(Bytes.utf8("[1.10,\"2\"]").toHex());
+        assertThat(verifyAnswer("[1.10,\"2\"]", answer.replace("\"numbers\":\"string\",", "")))
+                .startsWith("not valid");
         assertThat(firstEvents(live, 1).get(0).get("body")).hasToString("[\"1.10\",\"2\"]");
         assertThat(post("echo/operations?numbers=string", "{\"$number\":\"1,2\"}"))
                 .startsWith("400 ");
@@ -975,20 +979,63 @@ class GatewayTest {
         assertThat(CommandRun.of("get", "--dir", data, "k").err()).contains("[1, 10]", "--client");
     }
 
-    private static String verifyWithPython(Path file) throws IOException {
-        Process python = new ProcessBuilder(
-                        "python3",
-                        "-B",
-                        "../examples/verify_receipt.py",
-                        cluster.shop.resolve("cluster.json").toString(),
-                        file.toString())
-                .redirectErrorStream(true)
-                .start();
+    private static String verifyWithPython(Path file, String... options) throws IOException {
+        List<String> command = new ArrayList<>(List.of("python3", "-B", "../examples/verify_receipt.py"));
+        command.addAll(List.of(options));
+        command.addAll(List.of(cluster.shop.resolve("cluster.json").toString(), file.toString()));
+        Process python = new ProcessBuilder(command).redirectErrorStream(true).start();
         return new String(python.getInputStream().readAllBytes(), StandardCharsets.UTF_8);
     }
 
-    private String verifyAnswer(String response) throws IOException {
-        return verifyWithPython(Files.writeString(data.resolve("answer.json"), response.substring(4)));
+    private String verifyAnswer(String request, String response) throws IOException {
+        return verifyWithPython(
+                Files.writeString(data.resolve("answer.json"), response.substring(4)),
+                "--service=echo",
+                "--request-file=" + Files.writeString(data.resolve("request"), request));
+    }
+
+    @Test
+    void bothVerifiersRejectTheAnswerToADifferentQuestion() throws IOException {
+        start(PATIENT);
+        String json = post("echo/queries?receipt=true", "[1]").substring(4);
+        Path answer = Files.writeString(data.resolve("answer.json"), json);
+        Path receipt = Files.write(
+                data.resolve("receipt"),
+                Base64.getDecoder().decode(Json.parse(json).get("receipt").asText()));
+        Map<String, String> problems = Map.of(
+                "--service=echo --request=[1] --max-age=1h", "",
+                "--service=echo --request=[2]", "different request",
+                "--service=count --request=[1]", "different service",
+                "--request=[1]", "different service");
+
+        for (Map.Entry<String, String> problem : problems.entrySet()) {
+            String[] options = problem.getKey().split(" ");
+            boolean matches = problem.getValue().isEmpty();
+            CommandRun java = CommandRun.of(Stream.concat(
+                            Stream.of("verify", "--config", cluster.shop.resolve("cluster.json"), receipt),
+                            Stream.of(options))
+                    .toArray());
+            assertThat(java.exit()).as(problem.getKey()).isEqualTo(matches ? 0 : 1);
+            assertThat(java.out()).contains(problem.getValue(), "echo", "[1]");
+            assertThat(verifyWithPython(answer, options))
+                    .startsWith(matches ? "{" : "not valid")
+                    .contains(problem.getValue(), "\"echo\"", "\"[1]\"");
+        }
+        assertThat(verifyWithPython(answer, "--service=echo"))
+                .startsWith("cannot check")
+                .contains("--request");
+        assertThat(verifyWithPython(receipt, "--max-age=0s"))
+                .startsWith("not valid")
+                .contains("--max-age");
+        assertThat(CommandRun.of(
+                                "verify",
+                                "--config",
+                                cluster.shop.resolve("cluster.json"),
+                                "--max-age=0s",
+                                "--json",
+                                receipt)
+                        .out())
+                .contains("\"valid\":false", "--max-age");
     }
 
     @Test
@@ -998,11 +1045,12 @@ class GatewayTest {
         String binary = post("echo/operations?receipt=true&encoding=hex", "\0\0\0" + "1", "Content-Type", BINARY);
         String failed = post("echo/operations?receipt=true", "false");
         String failureHex = "\"resultHex\":\"" + Bytes.utf8("that is not true").toHex() + "\"";
-        assertThat(List.of(verifyAnswer(binary), verifyAnswer(failed))).allMatch(line -> line.startsWith("{"));
+        assertThat(List.of(verifyAnswer("\0\0\0" + "1", binary), verifyAnswer("false", failed)))
+                .allMatch(line -> line.startsWith("{"));
         assertThat(List.of(
-                        verifyAnswer(binary.replace("\"resultHex\":\"00000031\"", "\"result\":1")),
-                        verifyAnswer(failed.replace("\"error\":\"that is not true\"", failureHex)),
-                        verifyAnswer(failed.replace("\"outcome\":\"failed\",", ""))))
+                        verifyAnswer("\0\0\0" + "1", binary.replace("\"resultHex\":\"00000031\"", "\"result\":1")),
+                        verifyAnswer("false", failed.replace("\"error\":\"that is not true\"", failureHex)),
+                        verifyAnswer("false", failed.replace("\"outcome\":\"failed\",", ""))))
                 .allMatch(line -> line.startsWith("not valid"));
     }
 
@@ -1027,13 +1075,15 @@ class GatewayTest {
 
             start(PATIENT);
             String answer = post("echo/operations?receipt=true", "[1.10]", KEY, "a");
-            assertThat(verifyAnswer(answer)).contains("\"EXECUTED\"");
+            assertThat(verifyAnswer("[1.10]", answer)).contains("\"EXECUTED\"");
             assertThat(post("echo/operations?receipt=true", "[1.10]", KEY, "a")).isEqualTo(answer);
-            assertThat(verifyAnswer(post("echo/queries?receipt=true", "false"))).contains("\"FAILED\"");
-            assertThat(verifyAnswer(answer.replace("[1.10]", "[1.1]"))).contains("does not prove the field 'result'");
-            assertThat(verifyAnswer(post("echo/queries?receipt=true&fromEra=3", "1")))
+            assertThat(verifyAnswer("false", post("echo/queries?receipt=true", "false")))
+                    .contains("\"FAILED\"");
+            assertThat(verifyAnswer("[1.10]", answer.replace("[1.10]", "[1.1]")))
+                    .contains("does not prove the field 'result'");
+            assertThat(verifyAnswer("1", post("echo/queries?receipt=true&fromEra=3", "1")))
                     .contains("not valid", "from era 3, but the keys from era 0");
-            assertThat(verifyAnswer(post("echo/queries?receipt=true&fromEra=1", "1")))
+            assertThat(verifyAnswer("1", post("echo/queries?receipt=true&fromEra=1", "1")))
                     .contains("do not lead from era 0");
             stop();
         } finally {

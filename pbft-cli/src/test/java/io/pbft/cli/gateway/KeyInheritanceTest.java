@@ -35,6 +35,7 @@ import java.net.InetSocketAddress;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.time.Instant;
 import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
@@ -194,7 +195,7 @@ class KeyInheritanceTest {
         CheckpointCertificate checkpoint = new CheckpointCertificate(
                 64, Digest.ZERO, List.of(new Signed<>(new Checkpoint(64, Digest.ZERO, 0), UNCHECKED)));
         Predecessor old = new Predecessor(Digest.ZERO, checkpoint, 0, Digest.ZERO, List.of(), journal);
-        Predicate<Receipt> inherited = new KeyInheritance(Optional.of(old), Optional.empty())
+        Predicate<Receipt> inherited = new KeyInheritance(Optional.of(old), root, Optional.empty())
                 .inheritedReceipts(data, KeyInheritance.owner(Digest.ZERO, 1), 1);
 
         assertThat(inherited)
@@ -218,6 +219,23 @@ class KeyInheritanceTest {
                         .get("error")
                         .asText())
                 .contains(clusterId);
+    }
+
+    @Test
+    void gatewayOfARestoredClusterRefusesAnEmptyDirectoryWhileRetriesCanArrive() throws IOException {
+        cluster = new ShopCluster(root);
+        start(data);
+        pay(1);
+        Path restored = root.resolve("restored");
+        Path config = cluster.acme.resolve("cluster.json");
+        run("restore", "--accept-risks", "--config", config, "--dir", restored, backUp("backup"));
+        ClientConfig client = ClientConfig.fromDirectory(restored, 0);
+        Path empty = Files.createDirectory(root.resolve("empty"));
+
+        assertThatThrownBy(() -> start(restored, client, empty, Optional.empty()))
+                .hasMessageContaining("--earlier-keys none");
+        Files.writeString(restored.resolve("client-0/restored"), Instant.now().minus(Duration.ofDays(32)) + "\r\n");
+        start(restored, client, empty, Optional.empty());
     }
 
     /** A restored cluster has no link to the old one. No replica runs, because no retry may be sent. */

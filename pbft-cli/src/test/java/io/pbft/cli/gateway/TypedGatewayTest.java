@@ -113,7 +113,8 @@ class TypedGatewayTest {
     void receiptProvesTheCode(@TempDir Path dir) throws Exception {
         String answer =
                 post("operations/Remove?receipt=true", "{\"title\":\"none\"}").substring(4);
-        String verify = "python3 -B ../examples/verify_receipt.py " + cluster.shop.resolve("cluster.json") + " ";
+        String verify = "python3 -B ../examples/verify_receipt.py --service agenda"
+                + " --request '{\"type\":\"Remove\",\"title\":\"none\"}' " + cluster.shop.resolve("cluster.json") + " ";
         assertThat(shell(verify + Files.writeString(dir.resolve("a.json"), answer))
                         .exit())
                 .isZero();

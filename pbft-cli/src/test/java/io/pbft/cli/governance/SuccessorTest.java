@@ -423,7 +423,7 @@ class SuccessorTest {
     void restoreAndDoctorReportTheDroppedCharter() throws Exception {
         CommandRun restore = orgs.attempt(
                 "single",
-                "restore --accept-risks",
+                "restore --accept-risks --trust-backup-keys",
                 backup,
                 IntStream.range(0, 4)
                         .mapToObj(id -> "--replica=127.0.0.1:" + ports.next())

@@ -49,7 +49,12 @@ class NewerStateTest {
 
     private CommandRun restore(byte[] backup) throws IOException {
         return CommandRun.of(
-                "restore", "--accept-risks", "--dir", temp.resolve("new"), Files.write(temp.resolve("backup"), backup));
+                "restore",
+                "--accept-risks",
+                "--trust-backup-keys",
+                "--dir",
+                temp.resolve("new"),
+                Files.write(temp.resolve("backup"), backup));
     }
 
     /** An incomplete cluster would block the next attempt, which the message advises. */

@@ -166,16 +166,9 @@ class TimerLedgerTest {
         replicas.stopAll();
 
         Path restored = temp.resolve("restored");
-        CommandRun undecided = restore(temp.resolve("undecided"), jar);
-        assertThat(undecided.exit()).isZero();
-        assertThat(undecided.err()).contains("Warning: The waiting timers of the old clients [0, 1]");
-        assertThat(undecided.out()).doesNotContain("cancelled");
-        assertThat(restore(restored, jar, "--keep-timers-of=1").err()).contains("the old clients [0] ");
-        assertThat(restored).doesNotExist();
-        CommandRun kept = restore(temp.resolve("kept"), jar, "--keep-clients");
-        assertThat(kept.out() + kept.err()).contains("Restored").doesNotContain("timers of");
-        assertThat(restore(temp.resolve("all"), jar, "--keep-timers-of=0,1").exit())
-                .isZero();
+        assertThat(restore(temp.resolve("default"), jar).out())
+                .contains("Restored")
+                .doesNotContain("timers of");
         assertThat(restore(restored, jar, "--keep-timers-of=1", "--cancel-timers")
                         .out())
                 .contains("the old clients [0] are cancelled");
@@ -194,7 +187,14 @@ class TimerLedgerTest {
 
     private CommandRun restore(Path restored, Path jar, String... options) {
         List<Object> words = new ArrayList<>(List.of(
-                "restore", "--accept-risks", "--dir", restored, "--replay-service", jar, temp.resolve("backup")));
+                "restore",
+                "--config",
+                temp.resolve("cluster/cluster.json"),
+                "--dir",
+                restored,
+                "--replay-service",
+                jar,
+                temp.resolve("backup")));
         words.addAll(List.of(options));
         FreePorts.reserveOn("127.0.0.1", 4).forEach(port -> words.add("--replica=127.0.0.1:" + port));
         return CommandRun.of(words.toArray());

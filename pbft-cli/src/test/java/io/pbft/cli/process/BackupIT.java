@@ -113,7 +113,8 @@ class BackupIT {
         Path config = dir.resolve("cluster.json");
         assertThat(CommandRun.of("verify", "--config", config, backup()).out())
                 .contains("The backup is valid.", "checkpoint 64", "Replicas [", "of the cluster signed");
-        assertThat(CommandRun.of("verify", backup()).out()).contains("according to the keys in the backup itself");
+        assertThat(CommandRun.of("verify", "--trust-backup-keys", backup()).out())
+                .contains("according to the keys in the backup itself");
         Path other = temp.resolve("other");
         new ClusterDirectory(other).create(new ClusterDirectory.Layout("127.0.0.1", List.of(1, 2, 3, 4), 1));
         assertThat(CommandRun.of("verify", "--config", other.resolve("cluster.json"), backup())
@@ -134,15 +135,16 @@ class BackupIT {
             assertThat(run.exit()).as("%d: %s", place, run).isEqualTo(1);
         }
         Files.write(damaged, java.util.Arrays.copyOf(whole, whole.length - 5), StandardOpenOption.TRUNCATE_EXISTING);
-        assertThat(CommandRun.of("verify", damaged).out()).contains("its end is missing");
-        CommandRun refused = CommandRun.of("restore", "--dir", temp.resolve("none"), damaged);
+        assertThat(CommandRun.of("verify", "--config", config, damaged).out()).contains("its end is missing");
+        CommandRun refused = CommandRun.of("restore", "--config", config, "--dir", temp.resolve("none"), damaged);
         assertThat(refused.exit()).isEqualTo(1);
         assertThat(temp.resolve("none")).doesNotExist();
     }
 
     private void restoresTo(Path dir) throws Exception {
         List<Integer> ports = FreePorts.reserveOn("127.0.0.1", 4);
-        List<Object> words = new ArrayList<>(List.of("restore", "--accept-risks", "--dir", dir, backup()));
+        List<Object> words = new ArrayList<>(
+                List.of("restore", "--config", temp.resolve("former/cluster.json"), "--dir", dir, backup()));
         ports.forEach(port -> words.addAll(List.of("--replica", "127.0.0.1:" + port)));
         CommandRun restored = CommandRun.of(words.toArray());
         assertThat(restored.exit()).as(restored.err()).isZero();

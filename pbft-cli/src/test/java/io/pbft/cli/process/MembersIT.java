@@ -77,7 +77,8 @@ class MembersIT extends ClusterUnderLoad {
             // Simulate a machine with an outdated cluster.json.
             Files.write(dir.resolve("cluster.json"), firstConfig);
             run("backup", "--dir", dir, temp.resolve("state.backup"));
-            assertThat(run("verify", temp.resolve("state.backup"))).contains("The backup is valid.");
+            assertThat(run("verify", "--config", dir.resolve("cluster.json"), temp.resolve("state.backup")))
+                    .contains("The backup is valid.");
         }
     }
 }

@@ -224,8 +224,8 @@ class ReconfiguredClusterIT {
         Path target = temp.resolve("piped/cluster");
         Path pipe = temp.resolve("pipe");
         String shell = "mkfifo '%1$s'; cat '%2$s' > '%1$s' & exec < '%1$s'".formatted(pipe, backup(3));
-        try (PbftProcess restore =
-                PbftProcess.startAfter(shell, "restore", "--accept-risks", "--dir", target, "--json", "-")) {
+        try (PbftProcess restore = PbftProcess.startAfter(
+                shell, "restore", "--accept-risks", "--config", config(0), "--dir", target, "--json", "-")) {
             PbftProcess.Result result = restore.result();
             assertThat(result.exit()).as(result.err()).isZero();
             assertThat(Json.parse(result.out()).at("/backup/entries").asLong()).isEqualTo(head(3).entryCount());

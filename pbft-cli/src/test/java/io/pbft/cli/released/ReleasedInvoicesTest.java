@@ -108,8 +108,17 @@ class ReleasedInvoicesTest {
     void restoreReportsUnconfirmedBatchesAndDroppedOwners() {
         Path backup = root.resolve("stopped.backup");
         Path dir = root.resolve("restored");
-        CommandRun restore =
-                CommandRun.of("restore", "--strict", "--keep-clients", "--dir", dir, "--replay-service", jars, backup);
+        CommandRun restore = CommandRun.of(
+                "restore",
+                "--strict",
+                "--keep-clients",
+                "--config",
+                genesis,
+                "--dir",
+                dir,
+                "--replay-service",
+                jars,
+                backup);
 
         assertThat(restore.err())
                 .contains("did not confirm the outcomes", "belong to no organization", "--accept-risks");

@@ -136,6 +136,8 @@ class DivergedJarTest {
         int port = ClusterFixture.reserveFourPorts();
         ClusterFixture.run(
                 "restore",
+                "--config",
+                dir.resolve("cluster.json"),
                 "--accept-risks",
                 "--dir",
                 restored,

@@ -296,7 +296,8 @@ class JarLifecycleTest {
 
         replicas.stopAll();
         Path restored = temp.resolve("restored");
-        List<Object> restore = new ArrayList<>(List.of("restore", "--accept-risks", "--dir", restored, backup));
+        List<Object> restore =
+                new ArrayList<>(List.of("restore", "--accept-risks", "--trust-backup-keys", "--dir", restored, backup));
         FreePorts.reserveOn("127.0.0.1", 4).forEach(port -> restore.add("--replica=127.0.0.1:" + port));
         run(restore.toArray());
         client = ClientConfig.fromDirectory(restored, 0);

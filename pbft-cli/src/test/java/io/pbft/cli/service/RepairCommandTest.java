@@ -542,10 +542,26 @@ class RepairCommandTest {
         String advice = "--replay-until " + (at - 1);
 
         run("backup", "--dir", dir, "--id", id, "--accept-risks", backup);
-        assertThat(failure("restore", "--dir", temp.resolve("new"), "--replay-until", 0, backup))
+        assertThat(failure(
+                        "restore",
+                        "--config",
+                        dir.resolve("cluster.json"),
+                        "--dir",
+                        temp.resolve("new"),
+                        "--replay-until",
+                        0,
+                        backup))
                 .contains("reports a pending repair");
 
-        assertThat(failure("restore", "--dir", temp.resolve("new"), "--replay-service", jars, backup))
+        assertThat(failure(
+                        "restore",
+                        "--config",
+                        dir.resolve("cluster.json"),
+                        "--dir",
+                        temp.resolve("new"),
+                        "--replay-service",
+                        jars,
+                        backup))
                 .contains("halts a replica", advice);
         assertThat(run(
                         "export",

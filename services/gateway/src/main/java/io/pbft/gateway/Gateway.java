@@ -108,7 +108,10 @@ public final class Gateway implements AutoCloseable {
                         .findFirst();
         operations = new KeyedOperations(
                 config,
-                new KeyInheritance(predecessor, settings.earlierKeys()),
+                new KeyInheritance(
+                        predecessor,
+                        settings.configFile().resolveSibling("client-" + config.clientId()),
+                        settings.earlierKeys()),
                 settings.data(),
                 settings.keyRetention(),
                 keysMax,

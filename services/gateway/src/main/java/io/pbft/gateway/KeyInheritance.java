@@ -3,10 +3,16 @@ package io.pbft.gateway;
 import io.pbft.client.Receipt;
 import io.pbft.crypto.Bytes;
 import io.pbft.crypto.Digest;
+import io.pbft.crypto.io.DurableFiles;
 import io.pbft.protocol.Predecessor;
 import io.pbft.support.CliException;
+import java.io.IOException;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.time.Instant;
+import java.time.format.DateTimeParseException;
 import java.util.Optional;
 import java.util.function.Predicate;
 
@@ -14,16 +20,39 @@ import java.util.function.Predicate;
  * Decides whether a gateway may start with the idempotency keys of a different cluster or client, or without any.
  *
  * @param predecessor the cluster that the current cluster continues, if the genesis is available and names one
+ * @param clientDirectory the directory of the gateway's client, in which a restore leaves its date
  * @param choice the value of {@code --earlier-keys}
  */
-public record KeyInheritance(Optional<Predecessor> predecessor, Optional<Choice> choice) {
+public record KeyInheritance(Optional<Predecessor> predecessor, Path clientDirectory, Optional<Choice> choice) {
     public enum Choice {
         ADOPT,
         NONE
     }
 
-    /** The time that a successor may need from its genesis until its gateways run. */
+    /** The time that a cluster may need from its genesis or restore until its gateways run. */
     private static final Duration FOUNDING_MAX = Duration.ofDays(30);
+
+    private static final String RESTORE_MARKER = "restored";
+
+    /** Records in a client's directory that the client has replaced one of an earlier cluster. */
+    public static void markRestored(Path clientDirectory, long nowMillis) throws IOException {
+        DurableFiles.create(
+                clientDirectory.resolve(RESTORE_MARKER),
+                (Instant.ofEpochMilli(nowMillis) + "\n").getBytes(StandardCharsets.UTF_8));
+    }
+
+    private boolean isRestoredAfter(long millis) {
+        Path marker = clientDirectory.resolve(RESTORE_MARKER);
+        try {
+            return Files.exists(marker)
+                    && Instant.parse(Files.readString(marker).strip()).toEpochMilli() > millis;
+        } catch (IOException | DateTimeParseException e) {
+            throw CliException.usage(
+                    "cannot read the date of the restore from " + marker + ". Let the gateway read"
+                            + " that file, or decide with --earlier-keys",
+                    e);
+        }
+    }
 
     public static Digest owner(Digest clusterId, int client) {
         return Digest.ofBoth(clusterId.toBytes(), Bytes.utf8("client-" + client));
@@ -33,7 +62,7 @@ public record KeyInheritance(Optional<Predecessor> predecessor, Optional<Choice>
     void checkEmpty(Path directory, Duration retention, long nowMillis) {
         long sinceMillis = nowMillis - FOUNDING_MAX.plus(retention).toMillis();
         boolean recent = predecessor.isPresent() && predecessor.get().foundedMillis() > sinceMillis;
-        if (choice.map(Choice.ADOPT::equals).orElse(recent)) {
+        if (choice.map(Choice.ADOPT::equals).orElseGet(() -> recent || isRestoredAfter(sinceMillis))) {
             throw CliException.usage(directory + " has no idempotency keys, so retries of requests to the earlier"
                     + " cluster would execute again. Stop the earlier gateway, and move its directory here or name it"
                     + " with --data. If there are no earlier keys, start once with --earlier-keys none");

@@ -1,0 +1,78 @@
+package io.pbft.cli.backup;
+
+import io.pbft.audit.history.DecodedOperation;
+import io.pbft.cli.support.InputFile;
+import io.pbft.cli.text.Durations;
+import io.pbft.client.Receipt;
+import io.pbft.crypto.Bytes;
+import io.pbft.protocol.Administrators;
+import io.pbft.protocol.Limits;
+import io.pbft.protocol.service.Service;
+import io.pbft.support.CliException;
+import io.pbft.support.text.ArgumentBytes;
+import java.io.IOException;
+import java.io.InputStream;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.time.Instant;
+import java.util.Optional;
+import picocli.CommandLine.Option;
+
+/** The question that a receipt must answer. Valid signatures alone would also fit an old answer, or a different request. */
+final class ReceiptQuestion {
+    @Option(
+            names = "--service",
+            paramLabel = "NAME",
+            description = "Require a receipt of this service (default with a request: the unnamed service).")
+    private Optional<String> service = Optional.empty();
+
+    @Option(names = "--request", paramLabel = "TEXT", description = "Require a receipt for exactly this request.")
+    private Optional<String> requestText = Optional.empty();
+
+    @Option(names = "--request-file", paramLabel = "FILE", description = "Read that request from FILE, byte for byte.")
+    private Optional<Path> requestFile = Optional.empty();
+
+    @Option(
+            names = "--max-age",
+            paramLabel = "DURATION",
+            description = "Require a receipt whose agreed time is within this duration of now, such as 5m.")
+    private Optional<String> ageMax = Optional.empty();
+
+    boolean isPresent() {
+        return service.isPresent() || requestText.isPresent() || requestFile.isPresent() || ageMax.isPresent();
+    }
+
+    /** Returns the reason why a correctly signed receipt does not answer the question, or empty if it does. */
+    Optional<String> mismatch(Receipt receipt) {
+        Optional<Bytes> request = request();
+        // An administrator's operation never reaches a service, even if it has the bytes of a request.
+        if ((service.isPresent() || request.isPresent())
+                && (receipt.leaf().client() >= Administrators.FIRST_ID
+                        || !DecodedOperation.serviceOf(receipt.operation()).equals(service.orElse("")))) {
+            return Optional.of("it is for a different service");
+        }
+        Bytes proven = Service.withoutPrefix(receipt.operation());
+        if (request.isPresent() && !request.get().equals(proven)) {
+            return Optional.of("it is for a different request, which has " + proven.size() + " bytes");
+        }
+        Duration age = Duration.between(Instant.ofEpochMilli(receipt.leaf().timeMillis()), Instant.now());
+        return ageMax.map(text -> Durations.parse("--max-age", text, "0s", "99999d"))
+                .filter(limit -> age.abs().compareTo(limit) > 0)
+                .map(limit -> "its age of " + age.toSeconds() + " s is not within --max-age");
+    }
+
+    private Optional<Bytes> request() {
+        if (requestFile.isEmpty()) {
+            return requestText.map(ArgumentBytes::toBytes);
+        }
+        if (requestText.isPresent()) {
+            throw CliException.usage("expected --request or --request-file, found both");
+        }
+        InputFile file = new InputFile(requestFile.get());
+        try (InputStream in = file.open()) {
+            return Optional.of(Bytes.wrap(in.readNBytes(Limits.OPERATION_BYTES_MAX + 1)));
+        } catch (IOException e) {
+            throw file.readError(e);
+        }
+    }
+}
