@@ -221,6 +221,7 @@ END
         sentences+=("Replica 3 is low on disk space and will halt if the disk fills up.")
     else
         cp -a "$dir/c/replica-3" "$dir/odd"
+        "$pbft" confirm-move --accept-risks "$dir/odd/replica-3" >/dev/null 2>&1
         small=(env)
     fi
     [ ${#alerts[@]} -eq 3 ] || echo "  left out, since a C compiler or the right to mount is missing: all but ${alerts[*]}"

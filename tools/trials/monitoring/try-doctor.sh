@@ -158,6 +158,7 @@ cp -a "$dir/c/replica-3" "$dir/moved"
 umount "$dir/c/replica-3"
 rm -r "$dir/c/replica-3"
 mv "$dir/moved" "$dir/c/replica-3"
+"$pbft" confirm-move --accept-risks "$dir/c/replica-3" >/dev/null 2>&1
 
 echo "a primary says nothing: it is replaced"
 for id in 0 1 2; do stop $id; done

@@ -25,7 +25,7 @@ final class HelpGroups {
             group("Audit the history", "ledger", "observer", "verify"),
             group("Administer a cluster", "config", "client", "member", "key", "params", "limit", "timer", "upgrade"),
             group("Diagnose and maintain replicas", "doctor", "ok-to-stop", "inspect", "compact", "recover", "repair"),
-            group("Back up and move data", "backup", "restore", "export", "import"),
+            group("Back up and move data", "backup", "restore", "export", "import", "confirm-move"),
             group("Run existing applications", "etcd", "zookeeper", "import-zookeeper", "guest"));
 
     /** The commands that the overview describes. It only names the other commands of their groups. */

@@ -22,6 +22,7 @@ import io.pbft.cli.cluster.ProvisionCommand;
 import io.pbft.cli.demo.DemoCommand;
 import io.pbft.cli.demo.FailoverCommand;
 import io.pbft.cli.diagnose.CompactCommand;
+import io.pbft.cli.diagnose.ConfirmMoveCommand;
 import io.pbft.cli.diagnose.DoctorCommand;
 import io.pbft.cli.diagnose.InspectCommand;
 import io.pbft.cli.diagnose.OkToStopCommand;
@@ -65,6 +66,7 @@ final class Subcommands {
             StatusCommand.class,
             InspectCommand.class,
             CompactCommand.class,
+            ConfirmMoveCommand.class,
             ParamsCommand.class,
             ClientCommand.class,
             TimerCommand.class,

@@ -19,7 +19,9 @@ import io.pbft.replica.server.doctor.ClusterHealth;
 import io.pbft.replica.server.doctor.Diagnosis;
 import io.pbft.replica.server.doctor.Finding;
 import io.pbft.replica.server.doctor.StrictChecks;
+import io.pbft.replica.server.files.CopyDetector;
 import io.pbft.replica.server.files.DirectoryMarkers;
+import io.pbft.replica.server.files.RejoinMarker;
 import io.pbft.replica.server.status.ProbeResult;
 import io.pbft.support.Exit;
 import io.pbft.support.text.Json;
@@ -96,6 +98,7 @@ public final class DoctorCommand implements Callable<Integer> {
                 LmdbStateStore.copyOnWriteFileSystem(folder.path())
                         .flatMap(type -> Diagnosis.checkCopyOnWrite(probe.id(), type))
                         .ifPresent(findings::add);
+                checkCopy(cluster, probe.id(), folder).ifPresent(findings::add);
                 findings.addAll(
                         checkDataDirectory(directory, cluster, probe.id(), lostPromises, unreadable, inaccessible));
             }
@@ -264,6 +267,17 @@ public final class DoctorCommand implements Callable<Integer> {
                                 .map(id -> "pbft replica --dir " + directory.path() + " --id " + id + " --rejoin")
                                 .collect(Collectors.joining("; "))
                         + "." + Diagnosis.SERVICE_HINT);
+    }
+
+    private static Optional<Finding> checkCopy(ClusterConfig cluster, int id, ReplicaFolder folder) {
+        CopyDetector detector = new CopyDetector(folder);
+        return detector.isCopy() && !new RejoinMarker(folder).isSet()
+                ? Optional.of(new Finding(
+                        false,
+                        Finding.Kind.DATA_DIRECTORY_COPIED.summary(id),
+                        "The inode or birth time of journal.mark differs from the one that the replica recorded.",
+                        detector.remedy(id, cluster.quorum().faulty())))
+                : Optional.empty();
     }
 
     private static long freeBytes(ReplicaFolder replicaFolder) {

@@ -25,6 +25,7 @@ import org.slf4j.LoggerFactory;
  * ready               marker that a joining replica has reported that it has the state
  * journal/            the write-ahead log of the replica's promises
  * journal/incomplete  marker that the journal lacks votes, until a start with --rejoin
+ * journal/identity    the inode and birth time of journal.mark, which reveal a copy of the directory
  * journal.mark        the identity of the journal and a lower bound for its length
  * state/              the replicated state and its checkpoints
  * state.damaged       marker that the state is corrupt and not yet quarantined

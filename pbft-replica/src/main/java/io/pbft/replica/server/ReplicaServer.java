@@ -92,7 +92,7 @@ public final class ReplicaServer implements AutoCloseable {
      * @param folder the replica's data directory, which contains its key; see {@link ReplicaFolder}
      * @throws ConfigException if the replica is not in the configuration, or its directory or key is invalid
      * @throws KeyFiles.KeyFileException if the key file is unreadable or insecure
-     * @throws StorageFailure if stored data is missing or corrupt
+     * @throws StorageFailure if stored data is missing or corrupt, or the data directory is a copy
      * @throws io.pbft.transport.TransportException if the replica cannot listen on its address
      */
     public static ReplicaServer start(

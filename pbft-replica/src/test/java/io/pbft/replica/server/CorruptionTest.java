@@ -16,6 +16,7 @@ import io.pbft.replica.core.Config;
 import io.pbft.replica.core.Recovered;
 import io.pbft.replica.server.disk.StartupRecovery;
 import io.pbft.replica.server.disk.Storage;
+import io.pbft.replica.server.files.CopyDetector;
 import io.pbft.replica.server.files.DirectoryMarkers;
 import io.pbft.replica.server.files.RejoinMarker;
 import java.io.IOException;
@@ -167,6 +168,7 @@ class CorruptionTest {
                 .openAndRecover(config, verifier, rejoin, Runnable::run, failure -> {});
     }
 
+    /** The copy passes as the original, like a block snapshot, so that only the injected fault can prevent a start. */
     private static void copy(Path from, Path to) throws IOException {
         delete(to);
         try (Stream<Path> files = Files.walk(from)) {
@@ -179,6 +181,7 @@ class CorruptionTest {
                 }
             }
         }
+        new CopyDetector(new ReplicaFolder(to)).recordAsOriginal();
     }
 
     private static void delete(Path folder) throws IOException {
@@ -354,6 +357,7 @@ class CorruptionTest {
     void olderJournalIsRejectedAndOlderStateIsAccepted() throws IOException {
         copy(whole, trial);
         copy(older.resolve("journal"), trial.resolve("journal"));
+        new CopyDetector(new ReplicaFolder(trial)).recordAsOriginal();
         assertThatThrownBy(() -> start(false))
                 .isInstanceOf(StorageFailure.class)
                 .hasMessageContaining("older copy")

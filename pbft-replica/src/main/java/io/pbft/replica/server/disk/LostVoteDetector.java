@@ -23,7 +23,7 @@ import java.util.EnumMap;
 import java.util.TreeMap;
 
 /**
- * Detects that the journal lacks some of this replica's promises. A restored copy of an old data directory is
+ * Detects that the journal lacks some of this replica's promises. A data directory that was rolled back in place is
  * internally consistent, so the loss cannot be detected locally (rule: lost disk). Peers, however, have seen the later
  * votes. The replica must stop voting if a verified certificate contains its own PRE-PREPARE, PREPARE, COMMIT or
  * CHECKPOINT that neither the journal nor this process knows, above the point to which the journal may have been

@@ -7,6 +7,7 @@ import io.pbft.replica.core.Config;
 import io.pbft.replica.core.Recovered;
 import io.pbft.replica.journal.JournalRecovery;
 import io.pbft.replica.server.ReplicaFolder;
+import io.pbft.replica.server.files.CopyDetector;
 import io.pbft.replica.server.files.DirectoryMarkers;
 import io.pbft.replica.server.files.RejoinMarker;
 import java.util.EnumSet;
@@ -21,7 +22,7 @@ import org.slf4j.LoggerFactory;
  * <p>Peers cannot restore a replica's promises. If the journal is lost or corrupt, the replica therefore starts only
  * with the rejoin option, and the remains of the journal are quarantined. The exception is the first start of a new
  * replica ({@link ReplicaFolder#markNew}), which has no promises. A corrupt state is quarantined automatically, because
- * peers have a valid copy.
+ * peers have a valid copy. A copied directory may lack promises, so it also needs the rejoin option.
  *
  * <p>Not thread-safe. Each instance is used once.
  */
@@ -32,6 +33,7 @@ public final class StartupRecovery {
     private final ReplicaFolder directory;
     private final Storage storage;
     private final RejoinMarker rejoinMarker;
+    private final CopyDetector copyDetector;
     private final EnumSet<Part> quarantinedParts = EnumSet.noneOf(Part.class);
 
     /** The open storage and the content recovered from it. */
@@ -42,6 +44,7 @@ public final class StartupRecovery {
         this.directory = directory;
         this.storage = storage;
         this.rejoinMarker = rejoinMarker;
+        this.copyDetector = new CopyDetector(directory);
     }
 
     /**
@@ -72,6 +75,14 @@ public final class StartupRecovery {
                             + " lost and its peers are healthy, start it once with --rejoin. To create"
                             + " a new cluster, run: pbft init");
         }
+        copyDetector.discardIfObsolete(rejoinMarker.isSet());
+        if (copyDetector.isCopy()) {
+            throw StorageFailure.damaged(
+                    Part.JOURNAL,
+                    "cannot start replica " + id + ", because " + directory.path() + " is a copy of the directory in"
+                            + " which it ran. An outdated copy could vote twice and undo acknowledged writes. "
+                            + copyDetector.remedy(id, config.quorum().faulty()));
+        }
         if (DirectoryMarkers.isStateCorrupt(directory)) {
             LOG.warn("replica {}: its state is corrupt; quarantining it and fetching the state from peers", id);
             storage.quarantine(directory, Part.STATE);
@@ -97,6 +108,7 @@ public final class StartupRecovery {
                     directory.journal().toString(),
                     rejoinMarker.isSet());
             DirectoryMarkers.setStarted(directory);
+            copyDetector.recordIfAbsent();
             return new RecoveredStorage(disk, recovered);
         } catch (RuntimeException e) {
             disk.close();

@@ -58,6 +58,7 @@ public record Finding(String code, boolean blocks, String what, String how, Stri
         REPAIR_PENDING("Replica I has accepted a repair and cannot vote yet."),
         JOURNAL_LOST("Replicas J have lost journal entries and cannot start normally."),
         DATA_CORRUPT("The data directory of replica I is corrupt."),
+        DATA_DIRECTORY_COPIED("The data directory of replica I is a copy, so the replica cannot start normally."),
         DATA_DIRECTORY_UNUSABLE("The data directory of replica I cannot be checked."),
         DISK_SPACE_LOW("Replica I is low on disk space and will halt if the disk fills up."),
         COPY_ON_WRITE("Replica I stores its state with copy-on-write, so deleting data cannot free a full disk."),

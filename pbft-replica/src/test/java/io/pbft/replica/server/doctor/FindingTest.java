@@ -461,7 +461,7 @@ class FindingTest {
                         after(() -> bears(3, List.of(), List.of(), List.of("192.0.2.7")), List.of(3));
                     case REJOINED_WITH_OLD_KEY, NO_SIZE_LIMIT, GUESTS_ENABLED, JAVA_MISMATCH, DATA_IN_MEMORY ->
                         throw new IllegalArgumentException(kind + " needs pbft doctor --strict");
-                    case TOO_MANY_JOURNALS_LOST, JOURNAL_LOST, CHARTER_DROPPED, DATA_CORRUPT, DATA_DIRECTORY_UNUSABLE ->
+                    case TOO_MANY_JOURNALS_LOST, JOURNAL_LOST, CHARTER_DROPPED, DATA_CORRUPT, DATA_DIRECTORY_COPIED, DATA_DIRECTORY_UNUSABLE ->
                         throw new IllegalArgumentException(kind + " is read from folders, by pbft doctor");
                 });
     }
@@ -479,6 +479,7 @@ class FindingTest {
                 "JAVA_MISMATCH",
                 "DATA_IN_MEMORY",
                 "DATA_CORRUPT",
+                "DATA_DIRECTORY_COPIED",
                 "DATA_DIRECTORY_UNUSABLE"
             })
     void eachFaultProducesItsFinding(Kind kind) {

@@ -1,0 +1,86 @@
+package io.pbft.replica.server.files;
+
+import io.pbft.checkpoint.io.FileIdentity;
+import io.pbft.replica.server.ReplicaFolder;
+import java.io.IOException;
+import java.nio.ByteBuffer;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.Arrays;
+import java.util.Optional;
+import java.util.zip.CRC32C;
+
+/**
+ * Detects that a data directory is a copy, whose journal may lack the votes that the replica cast after it was taken.
+ * It records the {@link FileIdentity} of {@code journal.mark}, which the replica only ever overwrites in place. A block
+ * snapshot and a restore that overwrites the existing files preserve that identity, so they remain undetected.
+ *
+ * <p>The record is inside the journal directory, so that every release quarantines it when it replaces the mark.
+ */
+public final class CopyDetector {
+    private static final int VALUE_BYTES = 2 * Long.BYTES;
+    private static final int FILE_BYTES = VALUE_BYTES + Integer.BYTES;
+
+    private final Path directory;
+    private final Path mark;
+    private final Path record;
+
+    public CopyDetector(ReplicaFolder folder) {
+        this.directory = folder.path();
+        this.mark = directory.resolve("journal.mark");
+        this.record = folder.journal().resolve("identity");
+    }
+
+    /** Returns false if the directory is the original, or if either identity is unavailable. */
+    public boolean isCopy() {
+        return recorded()
+                .flatMap(original -> FileIdentity.of(mark).filter(original::contradicts))
+                .isPresent();
+    }
+
+    /** Returns the two ways to start replica {@code id} from a copy, in a cluster that tolerates {@code faulty}. */
+    public String remedy(int id, int faulty) {
+        return "If the directory was restored from a backup, or if you are unsure, start replica " + id
+                + " once with --rejoin. Rejoin at most f = " + faulty + " replicas, and if more were restored, follow"
+                + " docs/how-to/back-up-and-restore.md instead. If the directory was moved while the replica was"
+                + " stopped, and the original has not run since, run: pbft confirm-move " + directory;
+    }
+
+    /** Deletes the record if the replica rejoins, or if opening the journal will create a new mark. */
+    public void discardIfObsolete(boolean rejoining) {
+        if (rejoining || Files.notExists(mark)) {
+            DurableFile.delete(record);
+        }
+    }
+
+    /** Call this once the journal is open, because the mark is then durable. */
+    public void recordIfAbsent() {
+        if (recorded().isEmpty()) {
+            recordAsOriginal();
+        }
+    }
+
+    /** Makes this directory the original, from which later copies differ. */
+    public void recordAsOriginal() {
+        FileIdentity.of(mark).ifPresent(identity -> DurableFile.write(record, encode(identity)));
+    }
+
+    /** Treats a corrupt or unreadable record as absent, because it is no evidence of a copy. */
+    private Optional<FileIdentity> recorded() {
+        try {
+            byte[] content = Files.readAllBytes(record);
+            ByteBuffer values = ByteBuffer.wrap(Arrays.copyOf(content, VALUE_BYTES));
+            return Optional.of(new FileIdentity(values.getLong(), values.getLong()))
+                    .filter(identity -> Arrays.equals(encode(identity), content));
+        } catch (IOException e) {
+            return Optional.empty();
+        }
+    }
+
+    private static byte[] encode(FileIdentity identity) {
+        ByteBuffer out = ByteBuffer.allocate(FILE_BYTES).putLong(identity.inode()).putLong(identity.birthNanos());
+        CRC32C crc = new CRC32C();
+        crc.update(out.array(), 0, VALUE_BYTES);
+        return out.putInt((int) crc.getValue()).array();
+    }
+}
