@@ -181,7 +181,7 @@ public final class LmdbStateStore implements StateStore {
      */
     @SuppressWarnings("try")
     public static void freeSpaceForStartup(Path replica) {
-        try (DirectoryLock.InspectionLock probe = DirectoryLock.acquireForInspection(directory(replica), "the state")) {
+        try (DirectoryLock.InspectionLock probe = DirectoryLock.acquireForStartup(directory(replica), "the state")) {
             new DiskSpaceReserve(directory(replica)).releaseFirstIfDiskIsFull();
         }
     }

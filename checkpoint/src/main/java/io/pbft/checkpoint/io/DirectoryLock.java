@@ -10,13 +10,22 @@ import java.nio.file.Path;
 import java.nio.file.StandardOpenOption;
 import java.util.concurrent.ConcurrentSkipListSet;
 import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /**
  * Ensures that only one process uses a directory at a time. The operating system releases the lock when the process
  * exits, even after a crash. Thread-safe.
+ *
+ * <p>A process that uses the directory locks both of the first two bytes of the lock file, and an inspection locks only
+ * the second. A starting replica can therefore fail if a second replica is running, but wait for {@code pbft doctor}.
  */
 public final class DirectoryLock implements AutoCloseable {
     public static final String FILE_NAME = "in-use.lock";
+
+    private static final Logger LOG = LoggerFactory.getLogger(DirectoryLock.class);
+    private static final long OWNER_BYTE = 0;
+    private static final long ACCESS_BYTE = 1;
 
     /**
      * The directories that this process has locked. Check this before opening a lock file, because POSIX locks belong
@@ -33,11 +42,15 @@ public final class DirectoryLock implements AutoCloseable {
     }
 
     /**
-     * Creates the directory if necessary and locks it.
+     * Creates the directory if necessary and locks it. Waits while a different process inspects it.
      *
      * @throws StorageFailure if the path is not a directory, is not writable or is in use
      */
     public static DirectoryLock acquire(Path directory, String description) {
+        return acquire(directory, description, true);
+    }
+
+    private static DirectoryLock acquire(Path directory, String description, boolean asOwner) {
         String place = description + " " + directory.toAbsolutePath();
         createWritableDirectory(directory, place);
         @Nullable Path held = null;
@@ -49,9 +62,13 @@ public final class DirectoryLock implements AutoCloseable {
             held = real;
             FileChannel channel =
                     FileChannel.open(directory.resolve(FILE_NAME), StandardOpenOption.CREATE, StandardOpenOption.WRITE);
-            if (channel.tryLock() == null) {
+            if (channel.tryLock(asOwner ? OWNER_BYTE : ACCESS_BYTE, 1, false) == null) {
                 channel.close();
                 throw inUseFailure(place);
+            }
+            if (asOwner && channel.tryLock(ACCESS_BYTE, 1, false) == null) {
+                LOG.warn("Waiting until pbft doctor or pbft inspect has finished checking {}", place);
+                channel.lock(ACCESS_BYTE, 1, false);
             }
             DirectoryLock lock = new DirectoryLock(channel, held);
             held = null;
@@ -84,6 +101,12 @@ public final class DirectoryLock implements AutoCloseable {
      * @throws StorageFailure if the directory is in use
      */
     public static InspectionLock acquireForInspection(Path directory, String description) {
+        return new InspectionLock(
+                Files.isWritable(directory.resolve(FILE_NAME)) ? acquire(directory, description, false) : null);
+    }
+
+    /** Works like {@link #acquireForInspection}, but waits for the inspections of other processes. */
+    public static InspectionLock acquireForStartup(Path directory, String description) {
         return new InspectionLock(
                 Files.isWritable(directory.resolve(FILE_NAME)) ? acquire(directory, description) : null);
     }
