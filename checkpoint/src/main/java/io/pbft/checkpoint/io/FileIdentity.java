@@ -27,7 +27,7 @@ public record FileIdentity(long inode, long birthNanos) {
     private static final int BIRTH_OFFSET = 80;
 
     /**
-     * Returns the identity of a file on ext4, XFS or Btrfs. Other file systems may number their inodes anew at each mount.
+     * Returns the identity of a file on ext4, XFS or Btrfs. Other file systems may renumber their inodes at each mount.
      * This method does not open the file, so it releases no lock.
      */
     public static Optional<FileIdentity> of(Path file) {

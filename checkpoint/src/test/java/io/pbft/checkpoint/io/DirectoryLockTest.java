@@ -85,7 +85,7 @@ class DirectoryLockTest {
         Thread thread = new Thread(start);
         thread.start();
         while (!start.isDone() && !isInBlockingLock(thread)) {
-            Thread.yield();
+            thread.join(10);
         }
         assertThat(start).isNotDone();
 

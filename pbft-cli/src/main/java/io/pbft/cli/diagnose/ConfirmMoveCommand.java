@@ -33,7 +33,7 @@ public final class ConfirmMoveCommand implements Callable<Integer> {
     private RiskOptions risks;
 
     @Parameters(arity = "1..*", paramLabel = "DIRECTORY", description = "The data directory of a replica.")
-    private List<Path> directories = List.of();
+    private List<Path> directories;
 
     @Override
     public Integer call() {

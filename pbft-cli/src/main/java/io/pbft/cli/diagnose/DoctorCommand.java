@@ -18,6 +18,7 @@ import io.pbft.replica.server.doctor.CharterChecks;
 import io.pbft.replica.server.doctor.ClusterHealth;
 import io.pbft.replica.server.doctor.Diagnosis;
 import io.pbft.replica.server.doctor.Finding;
+import io.pbft.replica.server.doctor.RiskChecks;
 import io.pbft.replica.server.doctor.StrictChecks;
 import io.pbft.replica.server.files.CopyDetector;
 import io.pbft.replica.server.files.DirectoryMarkers;
@@ -72,8 +73,7 @@ public final class DoctorCommand implements Callable<Integer> {
     @Option(
             names = "--strict",
             fallbackValue = EnvironmentDefaults.FLAG_VALUE,
-            description = "Also report a rejoined replica's old key, data in memory, different JDKs, a missing"
-                    + " size limit and enabled guests.")
+            description = "Also report different JDKs, a missing size limit and enabled guests.")
     private boolean strict;
 
     @Override
@@ -141,16 +141,15 @@ public final class DoctorCommand implements Callable<Integer> {
     }
 
     private void checkRisks(ClusterConfig cluster, ClusterHealth health, List<Finding> findings) {
-        List<Finding> risks = new ArrayList<>(StrictChecks.rejoinedReplicas(health.replicas()));
-        StrictChecks.platforms(cluster.quorum(), health.replicas()).ifPresent(risks::add);
+        findings.addAll(RiskChecks.of(cluster.quorum(), health.replicas()));
+        Optional<Finding> platforms = StrictChecks.platforms(cluster.quorum(), health.replicas());
         if (strict) {
-            findings.addAll(risks);
-            findings.addAll(StrictChecks.dataInMemory(health.replicas()));
+            platforms.ifPresent(findings::add);
             StrictChecks.sizeLimit(cluster.quorum(), health.replicas()).ifPresent(findings::add);
             StrictChecks.guestService(cluster.quorum(), health.replicas()).ifPresent(findings::add);
         } else {
             PrintWriter err = spec.commandLine().getErr();
-            risks.forEach(risk -> err.println("Warning: " + risk.what() + " " + risk.how() + " " + risk.todo()));
+            platforms.ifPresent(risk -> err.println("Warning: " + risk.what() + " " + risk.how() + " " + risk.todo()));
         }
     }
 
@@ -275,7 +274,7 @@ public final class DoctorCommand implements Callable<Integer> {
                 ? Optional.of(new Finding(
                         false,
                         Finding.Kind.DATA_DIRECTORY_COPIED.summary(id),
-                        "The inode or birth time of journal.mark differs from the one that the replica recorded.",
+                        "The inode or birth time of journal.mark differs from the value that the replica recorded.",
                         detector.remedy(id, cluster.quorum().faulty())))
                 : Optional.empty();
     }

@@ -237,14 +237,14 @@ class SettingsCommandsTest {
         start(3, ServerOptions.DEFAULT);
         replicas.awaitEra(0);
 
-        CommandRun released = run("doctor");
-        assertThat(released.err()).contains("Warning: Replica 3 has rejoined");
-        assertThat(released.out()).doesNotContain("REJOINED_WITH_OLD_KEY");
-        assertThat(run("doctor --strict").out()).containsOnlyOnce("REJOINED_WITH_OLD_KEY");
+        CommandRun doctor = run("doctor");
+        assertThat(doctor.out()).containsOnlyOnce("REJOINED_WITH_OLD_KEY").contains("pbft key rotate");
+        assertThat(doctor.exit()).isEqualTo(1);
+        assertThat(run("ok-to-stop", 2, "--timeout", 60).exit()).isZero();
 
         succeed(remedy);
         replicas.awaitEra(1);
-        assertThat(run("doctor --strict").out()).doesNotContain("REJOINED_WITH_OLD_KEY");
+        assertThat(run("doctor").out()).doesNotContain("REJOINED_WITH_OLD_KEY");
     }
 
     @ParameterizedTest

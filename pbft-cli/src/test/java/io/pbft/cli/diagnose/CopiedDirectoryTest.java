@@ -38,7 +38,8 @@ class CopiedDirectoryTest {
 
     @BeforeEach
     void runOnce() throws IOException {
-        assumeTrue(Set.of("ext4", "xfs", "btrfs").contains(Files.getFileStore(temp).type()));
+        assumeTrue(
+                Set.of("ext4", "xfs", "btrfs").contains(Files.getFileStore(temp).type()));
         dir = temp.resolve("cluster");
         data = dir.resolve("replica-2");
         NewCluster.local(4).in(dir);
@@ -121,7 +122,7 @@ class CopiedDirectoryTest {
         start(false);
     }
 
-    /** Release 0.9.0 knows no record, and replaces the mark in this way when it rejoins. */
+    /** Release 0.9.0 ignores the record, and replaces the mark in this way when it rejoins. */
     @Test
     void journalThatAnEarlierReleaseReplacedIsNoCopy() {
         SegmentJournal.quarantine(data);

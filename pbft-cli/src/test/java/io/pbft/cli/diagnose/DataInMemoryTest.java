@@ -31,7 +31,7 @@ class DataInMemoryTest {
     }
 
     @Test
-    void onlyStrictDoctorReportsAReplicaOnTmpfs(@TempDir Path disk, @TempDir(factory = SharedMemory.class) Path memory)
+    void doctorReportsAReplicaOnTmpfs(@TempDir Path disk, @TempDir(factory = SharedMemory.class) Path memory)
             throws IOException {
         assumeTrue(Files.getFileStore(memory).type().equals("tmpfs")
                 && !Files.getFileStore(disk).type().equals("tmpfs"));
@@ -47,9 +47,9 @@ class DataInMemoryTest {
             }
             replicas.awaitEra(0);
 
-            CommandRun plain = CommandRun.of("doctor", "--dir", disk);
-            assertThat(plain.out() + plain.err()).doesNotContain("in memory");
-            assertThat(CommandRun.of("doctor", "--dir", disk, "--strict").out())
+            CommandRun doctor = CommandRun.of("doctor", "--dir", disk);
+            assertThat(doctor.exit()).isEqualTo(1);
+            assertThat(doctor.out())
                     .containsOnlyOnce("[DATA_IN_MEMORY]")
                     .contains("Replica 3 stores its data in memory");
         }

@@ -50,6 +50,10 @@ class LedgerBudgetCommandTest {
         orgs.pass(orgs.propose("acme", command), "acme", "birch");
     }
 
+    private String doctor() {
+        return CommandRun.of("doctor", "--dir", orgs.dir("acme")).out();
+    }
+
     @Test
     void overwritesStopAtTheBudgetWhileOthersWriteAndTheLedgerStillReplays() throws Exception {
         assertThat(orgs.run("acme", "config")).contains("default ledger budget: none");
@@ -72,6 +76,7 @@ class LedgerBudgetCommandTest {
                     .hasMessageContaining("ledger budget");
 
             assertThat(orgs.fail("acme", "put --timeout 10 key late")).contains("ledger budget");
+            assertThat(doctor()).containsOnlyOnce("[LEDGER_BUDGET_EXHAUSTED]").contains("--org acme --propose");
             orgs.run("birch", "put other value");
             // The end of an era certifies all entries, and the next era must keep the usage.
             pass("org threshold 1 --accept-risks");
@@ -82,6 +87,7 @@ class LedgerBudgetCommandTest {
         }
         orgs.pass(orgs.propose("acme", "ledger budget 1GiB --org acme"), "acme");
         orgs.run("acme", "put key small");
+        Eventually.holds("the finding ends", () -> !doctor().contains("LEDGER_BUDGET_EXHAUSTED"));
         cluster.replicas.stopAll();
         assertThat(orgs.fail("acme", "get --timeout 0.1 key"))
                 .contains("too few replicas")

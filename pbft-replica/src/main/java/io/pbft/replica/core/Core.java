@@ -1,7 +1,9 @@
 package io.pbft.replica.core;
 
 import io.pbft.protocol.Rights;
+import io.pbft.protocol.governance.LedgerBudget;
 import io.pbft.protocol.governance.Ownership;
+import io.pbft.protocol.membership.Registration;
 import io.pbft.protocol.message.OutcomeRecord;
 import io.pbft.protocol.message.Signed;
 import io.pbft.protocol.message.client.Request;
@@ -80,5 +82,15 @@ public interface Core {
     /** Returns the organizations and their clients after the last executed batch, for queued reads. */
     default Ownership ownership() {
         return Ownership.NONE;
+    }
+
+    /** Returns the clients and administrators of a configuration number, or none if the state has not reached it. */
+    default List<Registration> registrationsAt(long configuration) {
+        return List.of();
+    }
+
+    /** Returns the ledger budgets with their usage at the given time, for diagnostics. */
+    default List<LedgerBudget> ledgerBudgetsAt(long timeMillis) {
+        return List.of();
     }
 }

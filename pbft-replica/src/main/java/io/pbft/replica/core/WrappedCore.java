@@ -1,7 +1,9 @@
 package io.pbft.replica.core;
 
 import io.pbft.protocol.Rights;
+import io.pbft.protocol.governance.LedgerBudget;
 import io.pbft.protocol.governance.Ownership;
+import io.pbft.protocol.membership.Registration;
 import io.pbft.protocol.message.OutcomeRecord;
 import io.pbft.protocol.message.Signed;
 import io.pbft.protocol.message.client.Request;
@@ -57,6 +59,16 @@ public interface WrappedCore extends Core {
     @Override
     default Ownership ownership() {
         return delegate().ownership();
+    }
+
+    @Override
+    default List<Registration> registrationsAt(long configuration) {
+        return delegate().registrationsAt(configuration);
+    }
+
+    @Override
+    default List<LedgerBudget> ledgerBudgetsAt(long timeMillis) {
+        return delegate().ledgerBudgetsAt(timeMillis);
     }
 
     @Override

@@ -11,7 +11,9 @@ import io.pbft.protocol.ClusterSettings;
 import io.pbft.protocol.Link;
 import io.pbft.protocol.NodeId;
 import io.pbft.protocol.Sealer;
+import io.pbft.protocol.governance.LedgerBudget;
 import io.pbft.protocol.membership.JarRules;
+import io.pbft.protocol.membership.Registration;
 import io.pbft.protocol.message.BatchFetch;
 import io.pbft.protocol.message.CheckpointCertificate;
 import io.pbft.protocol.message.Message;
@@ -294,6 +296,16 @@ public final class ReplicaDriver {
     /** Returns the progress of the current state transfer, if any. Must be called on the driver's thread. */
     public Optional<TransferReport> transferReport() {
         return stateSync.report();
+    }
+
+    /** See {@link Core#registrationsAt}. Must be called on the driver's thread. */
+    public List<Registration> registrationsAt(long configuration) {
+        return core.registrationsAt(configuration);
+    }
+
+    /** See {@link Core#ledgerBudgetsAt}. Must be called on the driver's thread. */
+    public List<LedgerBudget> ledgerBudgetsAt(long timeMillis) {
+        return core.ledgerBudgetsAt(timeMillis);
     }
 
     /** Returns the settings as of the last executed operation. Thread-safe. */

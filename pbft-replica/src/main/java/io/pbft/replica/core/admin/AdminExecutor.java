@@ -141,8 +141,9 @@ final class AdminExecutor {
             return buildRegistrationPage(history.currentNumber(), currentRegistrations(list.fromId()), pageBytes);
         }
         if (operation instanceof AdminOperation.ListRegistrationsAt then) {
-            return buildRegistrationPage(
-                    then.configuration(), registrationsAt(then.configuration(), then.fromId()), pageBytes);
+            List<Registration> found = registrationsAt(
+                    then.configuration(), then.fromId(), AdminResult.RegistrationPage.REGISTRATIONS_MAX + 1);
+            return buildRegistrationPage(then.configuration(), found, pageBytes);
         }
         if (operation instanceof AdminOperation.ReadEraStatus) {
             return reconfiguration.eraStatus();
@@ -296,8 +297,8 @@ final class AdminExecutor {
         return new AdminResult.RegistrationPage(at, requiredApprovals(), page, false);
     }
 
-    /** Returns enough registrations to fill a page, starting at ID {@code from}, as of configuration {@code then}. */
-    private List<Registration> registrationsAt(long then, int from) {
+    /** Returns at most {@code countMax} registrations, starting at ID {@code from}, as of configuration {@code then}. */
+    List<Registration> registrationsAt(long then, int from, int countMax) {
         List<Registration> found = new ArrayList<>();
         if (then < GenesisRegistry.FIRST_CONFIGURATION_NUMBER || then > history.currentNumber()) {
             return found;
@@ -315,7 +316,7 @@ final class AdminExecutor {
             } else if (founder != null) {
                 found.add(founder);
             }
-            if (found.size() > AdminResult.RegistrationPage.REGISTRATIONS_MAX) {
+            if (found.size() >= countMax) {
                 return found;
             }
         }

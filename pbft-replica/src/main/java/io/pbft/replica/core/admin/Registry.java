@@ -6,6 +6,7 @@ import io.pbft.crypto.PublicKey;
 import io.pbft.protocol.Administrators;
 import io.pbft.protocol.Rights;
 import io.pbft.protocol.governance.Identities;
+import io.pbft.protocol.governance.LedgerBudget;
 import io.pbft.protocol.governance.Ownership;
 import io.pbft.protocol.membership.AdminOperation;
 import io.pbft.protocol.membership.Feature;
@@ -365,6 +366,16 @@ public final class Registry implements RegistryView {
     @Override
     public Ownership ownership() {
         return ownership.get(clients.grants().snapshot());
+    }
+
+    @Override
+    public List<Registration> registrationsAt(long configuration) {
+        return executor.registrationsAt(configuration, 0, Integer.MAX_VALUE);
+    }
+
+    @Override
+    public List<LedgerBudget> ledgerBudgetsAt(long timeMillis) {
+        return clients.ledgerBudgets.list(timeMillis);
     }
 
     /**

@@ -6,7 +6,9 @@ import io.pbft.protocol.Link;
 import io.pbft.protocol.MessageType;
 import io.pbft.protocol.Rights;
 import io.pbft.protocol.Verified;
+import io.pbft.protocol.governance.LedgerBudget;
 import io.pbft.protocol.governance.Ownership;
+import io.pbft.protocol.membership.Registration;
 import io.pbft.protocol.message.Batch;
 import io.pbft.protocol.message.BatchBody;
 import io.pbft.protocol.message.BatchFetch;
@@ -496,6 +498,16 @@ public final class Replica implements Core {
     @Override
     public Ownership ownership() {
         return state.registry.ownership();
+    }
+
+    @Override
+    public List<Registration> registrationsAt(long configuration) {
+        return state.registry.registrationsAt(configuration);
+    }
+
+    @Override
+    public List<LedgerBudget> ledgerBudgetsAt(long timeMillis) {
+        return state.registry.ledgerBudgetsAt(timeMillis);
     }
 
     @Override

@@ -1,8 +1,10 @@
 package io.pbft.replica.core.replicated;
 
 import io.pbft.crypto.PublicKey;
+import io.pbft.protocol.governance.LedgerBudget;
 import io.pbft.protocol.governance.Ownership;
 import io.pbft.protocol.membership.Plan;
+import io.pbft.protocol.membership.Registration;
 import io.pbft.protocol.message.Batch;
 import io.pbft.protocol.message.Checkpoint.Boundary;
 import io.pbft.protocol.message.Signed;
@@ -58,6 +60,11 @@ public interface RegistryView {
 
     /** Returns the organizations and their clients, for the next batch and for queries until then. */
     Ownership ownership();
+
+    /** Returns the clients and administrators of a configuration number, or none if the state has not reached it. */
+    List<Registration> registrationsAt(long configuration);
+
+    List<LedgerBudget> ledgerBudgetsAt(long timeMillis);
 
     /** Returns the adopted plan for the next era, or null. */
     Plan.@Nullable Approved nextPlan();

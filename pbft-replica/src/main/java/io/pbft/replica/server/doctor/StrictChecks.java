@@ -11,39 +11,9 @@ import java.util.TreeMap;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
-/**
- * Finds risks in a cluster that earlier releases reported as healthy. They are separate from the {@link Diagnosis},
- * because scripts that wait until there are no findings must keep working.
- */
+/** Finds the choices that {@code pbft doctor --strict} reports, because they are harmless in some clusters. */
 public final class StrictChecks {
     private StrictChecks() {}
-
-    public static List<Finding> rejoinedReplicas(List<ProbeResult> probes) {
-        return probes.stream()
-                .filter(probe -> probe.report() != null && probe.report().rejoined())
-                .map(probe -> new Finding(
-                        false,
-                        Finding.Kind.REJOINED_WITH_OLD_KEY.summary(probe.id()),
-                        "A faulty peer may have retained a VIEW-CHANGE that it signed before it lost its journal.",
-                        "Run 'pbft key generate replica-" + probe.id() + "' on its machine, and then: pbft key rotate"
-                                + " --dir D replica-" + probe.id() + " --public-key KEY. In a container, keep the key,"
-                                + " because the next rejoin reads it from the secret. Start a new era instead, for"
-                                + " example by raising requestTimeoutMillis by 1 with 'pbft params set'."))
-                .toList();
-    }
-
-    public static List<Finding> dataInMemory(List<ProbeResult> probes) {
-        return probes.stream()
-                .filter(probe -> probe.report() != null && probe.report().dataInMemory())
-                .map(probe -> new Finding(
-                        false,
-                        Finding.Kind.DATA_IN_MEMORY.summary(probe.id()),
-                        "It reports that its journal or state is on tmpfs or ramfs.",
-                        "Stop the replica, and move its whole data directory to a disk. If stopping its container"
-                                + " erases the directory, the replica must rejoin, so move one replica at a time."
-                                + Diagnosis.STOP_HINT))
-                .toList();
-    }
 
     /** Compares the JDKs if the cluster runs a jar. The reports cannot be verified, so the finding blames no replica. */
     public static Optional<Finding> platforms(Quorum quorum, List<ProbeResult> probes) {

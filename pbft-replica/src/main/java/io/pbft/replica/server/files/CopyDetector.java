@@ -78,7 +78,8 @@ public final class CopyDetector {
     }
 
     private static byte[] encode(FileIdentity identity) {
-        ByteBuffer out = ByteBuffer.allocate(FILE_BYTES).putLong(identity.inode()).putLong(identity.birthNanos());
+        ByteBuffer out =
+                ByteBuffer.allocate(FILE_BYTES).putLong(identity.inode()).putLong(identity.birthNanos());
         CRC32C crc = new CRC32C();
         crc.update(out.array(), 0, VALUE_BYTES);
         return out.putInt((int) crc.getValue()).array();

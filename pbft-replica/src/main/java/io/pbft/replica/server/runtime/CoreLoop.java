@@ -17,6 +17,7 @@ import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
+import java.util.function.LongConsumer;
 import java.util.function.LongSupplier;
 
 /**
@@ -55,6 +56,7 @@ final class CoreLoop {
     private volatile ReplicaReport report;
     private volatile Optional<TransferReport> transferReport = Optional.empty();
     private volatile Optional<DivergentBatch> divergentBatch = Optional.empty();
+    private LongConsumer onReport = wallMillis -> {};
 
     /**
      * Creates the loop.
@@ -85,6 +87,11 @@ final class CoreLoop {
         this.reportDueNanos = nanoClock.getAsLong() + REPORT_INTERVAL_NANOS;
         this.wallMillis = wallClock.getAsLong();
         this.report = driver.report();
+    }
+
+    /** Sets a task that runs with each report and receives the wall time. Call this before the first pass. */
+    void setOnReport(LongConsumer task) {
+        onReport = task;
     }
 
     /** Returns the time until the next tick is due. */
@@ -157,6 +164,7 @@ final class CoreLoop {
             report = driver.report();
             transferReport = driver.transferReport();
             divergentBatch = driver.divergentBatch();
+            onReport.accept(wallMillis);
             reportDueNanos = now + REPORT_INTERVAL_NANOS;
         }
     }

@@ -16,6 +16,7 @@ import io.pbft.replica.core.Recovered;
 import io.pbft.replica.core.replicated.StoredSettings;
 import io.pbft.replica.server.ReplicaFolder;
 import io.pbft.replica.server.ReplicaServer;
+import io.pbft.replica.server.config.ClientEditGuard;
 import io.pbft.replica.server.config.FormerMembers;
 import io.pbft.replica.server.config.JarServices;
 import io.pbft.replica.server.config.PeerConfigTracker;
@@ -55,7 +56,14 @@ final class EraConfiguration {
         this.id = id;
         this.cluster = cluster;
         this.directory = directory;
+        ClientEditGuard editGuard = new ClientEditGuard(directory, cluster);
+        if (!followsEra) {
+            editGuard.requireUnedited();
+        }
         this.storedConfig = new StoredConfiguration(directory, cluster, followsEra);
+        if (!followsEra) {
+            editGuard.recordStart();
+        }
         storedConfig.ignoredEditWarning().ifPresent(warning -> LOG.warn("replica {}: cluster.json: {}", id, warning));
         this.peerConfigs = new PeerConfigTracker(id, cluster, storedConfig, services.builds(), System::nanoTime);
     }

@@ -8,13 +8,13 @@ import io.pbft.replica.ledger.VoterLedger;
 import io.pbft.replica.server.ReplicaStatus;
 import io.pbft.replica.server.admin.AdminEndpoint;
 import io.pbft.replica.server.admin.ServerMetrics;
+import io.pbft.replica.server.config.ClientEditGuard;
 import io.pbft.replica.server.config.PeerConfigTracker;
 import io.pbft.replica.server.disk.CertifiedCheckpoint;
 import io.pbft.replica.server.doctor.ClusterHealth;
 import io.pbft.replica.server.net.Admission;
 import io.pbft.replica.server.status.ClusterMonitor;
 import io.pbft.replica.server.status.DiskWatchdog;
-import io.pbft.replica.server.status.SettingsStatus;
 import io.pbft.transport.Transport;
 import java.net.InetSocketAddress;
 import java.util.Optional;
@@ -54,7 +54,10 @@ final class EraMonitoring {
         this.clusterMonitor = context.resources.add(new ClusterMonitor(
                 context.id, context.cluster, transport::send, this::status, context.directory.path()));
         ReplicaDriver driver = context.driver();
-        clusterMonitor.setSettingsSource(() -> SettingsStatus.of(driver));
+        RegistryReporter registry =
+                new RegistryReporter(driver, new ClientEditGuard(context.directory, context.cluster));
+        loop.setOnReport(registry::update);
+        clusterMonitor.setSettingsSource(registry::settings);
         clusterMonitor.setHighestCommitSource(() -> highestCommit(driver));
         clusterMonitor.setVoteSource(driver::voteReport);
         clusterMonitor.setDivergenceSource(loop::divergentBatch);

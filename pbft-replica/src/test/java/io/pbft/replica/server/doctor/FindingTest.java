@@ -249,7 +249,7 @@ class FindingTest {
                 List.of(),
                 AbuseReport.NONE,
                 "",
-                new SettingsStatus(1, 100, percentOfLimit, List.of(), false),
+                new SettingsStatus(1, 100, percentOfLimit, List.of(), false, List.of(), false),
                 Map.of(),
                 copyOnWrite,
                 null,
@@ -459,9 +459,16 @@ class FindingTest {
                     case CLIENT_THROTTLED, CLIENT_EXPENSIVE, CLIENT_NOT_READING -> burdened(kind);
                     case HANDSHAKE_SLOTS_EXHAUSTED ->
                         after(() -> bears(3, List.of(), List.of(), List.of("192.0.2.7")), List.of(3));
-                    case REJOINED_WITH_OLD_KEY, NO_SIZE_LIMIT, GUESTS_ENABLED, JAVA_MISMATCH, DATA_IN_MEMORY ->
+                    case REJOINED_WITH_OLD_KEY, DATA_IN_MEMORY, LEDGER_BUDGET_EXHAUSTED, CLIENTS_EDITED ->
+                        throw new IllegalArgumentException(kind + " is added by pbft doctor");
+                    case NO_SIZE_LIMIT, GUESTS_ENABLED, JAVA_MISMATCH ->
                         throw new IllegalArgumentException(kind + " needs pbft doctor --strict");
-                    case TOO_MANY_JOURNALS_LOST, JOURNAL_LOST, CHARTER_DROPPED, DATA_CORRUPT, DATA_DIRECTORY_COPIED, DATA_DIRECTORY_UNUSABLE ->
+                    case TOO_MANY_JOURNALS_LOST,
+                            JOURNAL_LOST,
+                            CHARTER_DROPPED,
+                            DATA_CORRUPT,
+                            DATA_DIRECTORY_COPIED,
+                            DATA_DIRECTORY_UNUSABLE ->
                         throw new IllegalArgumentException(kind + " is read from folders, by pbft doctor");
                 });
     }
@@ -478,6 +485,8 @@ class FindingTest {
                 "GUESTS_ENABLED",
                 "JAVA_MISMATCH",
                 "DATA_IN_MEMORY",
+                "LEDGER_BUDGET_EXHAUSTED",
+                "CLIENTS_EDITED",
                 "DATA_CORRUPT",
                 "DATA_DIRECTORY_COPIED",
                 "DATA_DIRECTORY_UNUSABLE"

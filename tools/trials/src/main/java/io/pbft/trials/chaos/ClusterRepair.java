@@ -37,7 +37,13 @@ final class ClusterRepair {
      * corrupt data.
      */
     private static final List<String> TRIAL_FINDINGS = List.of(
-            "RECOVERY_OVERDUE", "LEDGER_FILLS_DISK", "SLOW_PRIMARY", "DISK_FAILING", "LEDGER_CORRUPT", "TIMERS_FAILED");
+            "RECOVERY_OVERDUE",
+            "LEDGER_FILLS_DISK",
+            "SLOW_PRIMARY",
+            "DISK_FAILING",
+            "LEDGER_CORRUPT",
+            "TIMERS_FAILED",
+            "REJOINED_WITH_OLD_KEY");
 
     private final Settings settings;
     private final Cluster cluster;

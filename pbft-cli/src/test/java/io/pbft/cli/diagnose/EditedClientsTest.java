@@ -1,0 +1,126 @@
+package io.pbft.cli.diagnose;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import com.fasterxml.jackson.databind.node.ObjectNode;
+import io.pbft.cli.CommandRun;
+import io.pbft.cli.Eventually;
+import io.pbft.cli.Replicas;
+import io.pbft.cli.cluster.ClusterDirectory;
+import io.pbft.protocol.ConfigException;
+import io.pbft.replica.kv.KvStateMachine;
+import io.pbft.replica.server.NewCluster;
+import io.pbft.support.text.Json;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.function.Consumer;
+import org.junit.jupiter.api.AutoClose;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+
+/** Restarts replica 3 after manual edits of {@code cluster.json}. */
+class EditedClientsTest {
+    @AutoClose
+    private final Replicas replicas = new Replicas();
+
+    @TempDir
+    private Path dir;
+
+    private Path file;
+
+    @BeforeEach
+    void startOneReplica() {
+        file = dir.resolve("cluster.json");
+        NewCluster.local(4).withClients(2).in(dir);
+        replicas.start(dir, 3, new KvStateMachine());
+    }
+
+    private static void deleteClient(ObjectNode json) {
+        json.withArrayProperty("clients").remove(1);
+    }
+
+    private void restartWith(String content, Consumer<ObjectNode> edit) throws IOException {
+        ObjectNode json = Json.parse(content);
+        edit.accept(json);
+        Files.writeString(file, json.toString());
+        replicas.stopIfRunning(3);
+        replicas.start(dir, 3, new KvStateMachine());
+    }
+
+    private void startPeers() {
+        for (int id = 0; id < 3; id++) {
+            replicas.start(dir, id, new KvStateMachine());
+        }
+        replicas.awaitEra(0);
+    }
+
+    private String doctor() {
+        return CommandRun.of("doctor", "--dir", dir).out();
+    }
+
+    @Test
+    void editedClientsOrAdministratorsPreventTheStartUntilTheEditIsUndone() throws IOException {
+        String original = Files.readString(file);
+        String key = ClusterDirectory.placeholderKey().encoded().toHex();
+
+        for (int attempt = 0; attempt < 2; attempt++) {
+            assertThatThrownBy(() -> restartWith(original, EditedClientsTest::deleteClient))
+                    .isInstanceOf(ConfigException.class)
+                    .hasMessageContainingAll("clients", "pbft client revoke", "cluster.started.json");
+        }
+        assertThatThrownBy(() -> restartWith(
+                        original,
+                        json -> json.withObjectProperty("administrators")
+                                .putArray("publicKeys")
+                                .add(key)))
+                .hasMessageContainingAll("administrators.publicKeys", "pbft key rotate");
+
+        restartWith(original, json -> {
+            json.withObjectProperty("parameters").put("pipelineDepth", 7);
+            ((ObjectNode) json.withArrayProperty("replicas").get(0)).put("host", "localhost");
+        });
+    }
+
+    @Test
+    @Tag("slow")
+    void olderAndNewerFilesAreValidButAnEditOfEitherIsReported() throws IOException {
+        startPeers();
+        String older = Files.readString(file);
+        String key = ClusterDirectory.placeholderKey().encoded().toHex();
+        CommandRun add = CommandRun.of("client", "add", "--dir", dir, "--public-key", key, "--accept-risks");
+        assertThat(add.exit()).as(add.err()).isZero();
+        String newer = Files.readString(file);
+
+        for (String content : new String[] {newer, older}) {
+            restartWith(content, json -> {});
+            replicas.awaitEra(0);
+            Eventually.holds("the doctor finds nothing", () -> !doctor().contains("ATTENTION"));
+        }
+
+        // The previous start had a different number, so only the replicated state reveals this edit.
+        restartWith(newer, json -> json.withArrayProperty("clients").remove(2));
+        Eventually.holds("the doctor reports the edit", () -> doctor().contains("[CLIENTS_EDITED]"));
+        restartWith(newer, json -> {});
+    }
+
+    @Test
+    @Tag("slow")
+    void editFromBeforeTheUpgradeIsOnlyAFinding() throws IOException {
+        startPeers();
+        String original = Files.readString(file);
+        Files.delete(dir.resolve("replica-3/cluster.started.json"));
+
+        for (int start = 0; start < 2; start++) {
+            restartWith(original, EditedClientsTest::deleteClient);
+            Eventually.holds("the doctor reports the edit", () -> doctor().contains("[CLIENTS_EDITED]"));
+        }
+        assertThat(doctor()).containsOnlyOnce("[CLIENTS_EDITED]").contains("replica 3", "pbft client revoke");
+
+        restartWith(original, json -> {});
+        Eventually.holds("the doctor finds nothing", () -> !doctor().contains("ATTENTION"));
+    }
+}
