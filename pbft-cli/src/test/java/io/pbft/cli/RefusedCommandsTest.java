@@ -122,12 +122,12 @@ class RefusedCommandsTest {
 
     /** Even root cannot write to an immutable directory. */
     @Test
-    void parameterChangeWithOneReadOnlyDirectory() throws Exception {
+    void migrationWithOneReadOnlyDirectory() throws Exception {
         removeAdministrators();
         assumeTrue(
                 chattr("+i", dir.resolve("replica-2")), "this user or file system cannot make a directory immutable");
         try {
-            assertRefused("replica-2", "params", "set", "--dir", dir, "sessionsPerClient=7");
+            assertRefused("replica-2", "upgrade", "activate", "--dir", dir);
         } finally {
             chattr("-i", dir.resolve("replica-2"));
         }

@@ -2,38 +2,51 @@ package io.pbft.cli;
 
 import static io.pbft.cli.ClusterFixture.run;
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import io.pbft.cli.cluster.ClusterDirectory;
 import io.pbft.cli.released.ReleasedArchive;
+import io.pbft.cli.run.BuiltInServices;
+import io.pbft.crypto.Bytes;
+import io.pbft.crypto.Digest;
 import io.pbft.protocol.ClusterConfig;
-import io.pbft.replica.kv.KvStateMachine;
+import io.pbft.protocol.ConfigException;
+import io.pbft.protocol.membership.FeatureLevel;
 import io.pbft.replica.server.ReplicaServer;
 import io.pbft.replica.server.ServerOptions;
 import io.pbft.replica.server.net.FreePorts;
 import io.pbft.support.text.Json;
 import java.io.IOException;
-import java.io.InputStream;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.StandardCopyOption;
-import java.nio.file.attribute.PosixFilePermissions;
 import java.util.ArrayList;
-import java.util.Collections;
 import java.util.List;
-import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.TimeUnit;
-import java.util.zip.ZipEntry;
-import java.util.zip.ZipInputStream;
+import java.util.Map;
+import java.util.TreeMap;
+import java.util.stream.Stream;
 import org.junit.jupiter.api.AutoClose;
-import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 
 /**
- * Upgrades a version 1 cluster that was killed at sequence number 116 ({@code version-1.zip}), and checks that earlier
- * and later writes are preserved.
+ * Migrates killed clusters from protocol version 1. Never regenerate an archive. Its private keys protect nothing else.
+ *
+ * <p>{@code version-1.zip} is a cluster of release 0.1.0 at sequence number 116. {@code protocol-1.zip} has seven clusters that
+ * the same release created. All but the first then ran release 0.9.0, with a second line in {@code terms}.
+ *
+ * <ul>
+ *   <li>{@code clients-0.1.0} and {@code clients-0.9.0}: {@code cluster.json} adds client 2 and replaces the key of client 1, but
+ *       only replica 2 of the latter has restarted with it. Replica 3 lacks the last two writes, of which the old key signed one.
+ *   <li>{@code half-prepared} and {@code prepared}: two or all replicas are prepared for an online activation.
+ *   <li>{@code prepared-at-64}: the prepared cluster has reached a stable checkpoint.
+ *   <li>{@code ordered}: the journals have the activation, but no checkpoint has it, and its sequence number lies ahead.
+ *   <li>{@code activated}: the online activation is complete.
+ * </ul>
  */
 class UpgradeTest {
     @TempDir
@@ -42,56 +55,77 @@ class UpgradeTest {
     @AutoClose
     private final Replicas replicas = new Replicas();
 
-    private Path dir;
-    private List<Integer> ports = List.of();
+    private final List<Integer> ports = FreePorts.reserveOn("127.0.0.1", 4);
 
-    @BeforeEach
-    void unpack() throws IOException {
-        ports = FreePorts.reserveOn("127.0.0.1", 4);
-        dir = unpack("all");
+    private Path firstRelease(String name) throws IOException {
+        Path dir = temp.resolve(name);
+        ReleasedArchive.unpack("version-1.zip", dir);
+        ReleasedArchive.movePorts(dir, 23_100, ports);
+        return dir;
     }
 
-    private Path unpack(String name) throws IOException {
-        Path to = temp.resolve(name);
-        InputStream packed = ReleasedArchive.open("version-1.zip");
-        try (ZipInputStream in = new ZipInputStream(packed)) {
-            for (ZipEntry entry = in.getNextEntry(); entry != null; entry = in.getNextEntry()) {
-                Path file = to.resolve(entry.getName());
-                Files.createDirectories(file.getParent());
-                Files.copy(in, file);
-                if (file.endsWith("key.pem")) {
-                    Files.setPosixFilePermissions(file, PosixFilePermissions.fromString("rw-------"));
-                }
-            }
-        }
-        String cluster = Files.readString(to.resolve("cluster.json"));
-        for (int id = 0; id < 4; id++) {
-            cluster = cluster.replace(": " + (23_100 + id) + ",", ": " + ports.get(id) + ",");
-        }
-        Files.writeString(to.resolve("cluster.json"), cluster);
-        return to;
+    private Path killed(String scenario) throws IOException {
+        ReleasedArchive.unpack("protocol-1.zip", temp);
+        ReleasedArchive.movePorts(temp, 23_110, ports);
+        return temp.resolve(scenario);
     }
 
-    private ReplicaServer start(Path where, int id, ServerOptions options) {
-        ClusterConfig cluster = new ClusterDirectory(where).readNewestConfig();
-        return replicas.startWith(cluster, where, id, new KvStateMachine(), options);
+    private List<ReplicaServer> start(Path dir, int... ids) {
+        ClusterConfig cluster = new ClusterDirectory(dir).readNewestConfig();
+        List<ReplicaServer> started = new ArrayList<>();
+        for (int id : ids) {
+            started.add(replicas.startWith(cluster, dir, id, BuiltInServices.of(cluster), ServerOptions.DEFAULT));
+        }
+        return started;
     }
 
     private static void copy(Path file, Path folder) throws IOException {
         Files.copy(file, folder.resolve(file.getFileName()), StandardCopyOption.REPLACE_EXISTING);
     }
 
+    /** LMDB's lock file contains no data, and even a reader changes it. */
+    private static Map<Path, Digest> files(Path dir) throws IOException {
+        Map<Path, Digest> found = new TreeMap<>();
+        try (Stream<Path> all = Files.walk(dir)) {
+            for (Path file : all.filter(path -> !path.endsWith("lock.mdb")).toList()) {
+                found.put(
+                        file, Files.isDirectory(file) ? Digest.ZERO : Digest.of(Bytes.wrap(Files.readAllBytes(file))));
+            }
+        }
+        return found;
+    }
+
+    private void assertRefusesToStart(Path dir, int... ids) throws IOException {
+        Map<Path, Digest> before = files(dir);
+        for (int id : ids) {
+            assertThatThrownBy(() -> start(dir, id))
+                    .isInstanceOf(ConfigException.class)
+                    .hasMessageContainingAll("protocol version 1", "pbft upgrade activate --dir D");
+        }
+        assertThat(files(dir)).isEqualTo(before);
+    }
+
+    private static void assertRecordedWritesAndAdministrator(Path dir) {
+        assertThat(run("get", "--dir", dir, "greeting")).isEqualTo("hello");
+        assertThat(run("get", "--dir", dir, "last-before-kill")).isEqualTo("yes");
+        String added = run("client", "add", "--dir", dir);
+        assertThat(run("incr", "--dir", dir, "--client", added, "visits")).isEqualTo("2");
+        assertThat(run("incr", "--dir", dir, "--client", 1, "visits")).isEqualTo("3");
+    }
+
     @Test
-    void offlineUpgradePreservesDataAndEnablesClientChanges() {
+    void migrationPreservesDataAndEnablesClientChanges() throws IOException {
+        Path dir = firstRelease("all");
+        assertRefusesToStart(dir, 0);
         assertThat(CommandRun.of("client", "add", "--dir", dir).err()).contains("lists no administrators");
+        assertThat(CommandRun.of("params", "set", "--dir", dir, "window=512", "--after", 640)
+                        .err())
+                .contains("pbft upgrade activate");
         assertThat(run("upgrade", "activate", "--dir", dir, "--dry-run")).contains("Nothing was changed");
         assertThat(run("upgrade", "activate", "--dir", dir)).contains("admin-0", "Then start all replicas again");
         assertThat(CommandRun.of("upgrade", "activate", "--dir", dir).err())
                 .contains("this cluster has administrators");
-        for (int id = 0; id < 4; id++) {
-            start(dir, id, ServerOptions.DEFAULT);
-        }
-        assertThat(run("get", "--dir", dir, "greeting")).isEqualTo("goodbye");
+        start(dir, 0, 1, 2, 3);
         assertThat(run("get", "--dir", dir, "last-before-kill")).isEqualTo("yes");
         assertThat(run("client", "add", "--dir", dir, "--prefix", "new/")).isEqualTo("3");
         run("put", "--dir", dir, "--client", 3, "new/1", "one");
@@ -107,33 +141,46 @@ class UpgradeTest {
 
     @Test
     @Tag("slow")
-    void onlineUpgradeActivatesAdministrators() {
-        for (int id = 0; id < 3; id++) {
-            start(dir, id, ServerOptions.DEFAULT);
-        }
-        assertThat(run("incr", "--dir", dir, "--client", 1, "visits")).isEqualTo("43");
-        awaitOnlyMissingReplicaBlocks();
-        start(dir, 3, ServerOptions.DEFAULT);
-        awaitNoObstacle();
-        assertThat(run("upgrade", "activate", "--dir", dir, "--dry-run")).contains("can be activated");
-        assertThat(run("upgrade", "activate", "--dir", dir)).contains("Version 2 is active after", "admin-0");
-        assertThat(run("client", "add", "--dir", dir, "--prefix", "new/")).isEqualTo("3");
-        run("put", "--dir", dir, "--client", 3, "new/1", "one");
-        assertThat(run("incr", "--dir", dir, "--client", 1, "visits")).isEqualTo("44");
-        assertThat(Json.parse(run("upgrade", "status", "--dir", dir, "--json")).path("inForce"))
-                .hasToString("2");
-        assertThat(CommandRun.of("upgrade", "activate", "--dir", dir).err()).contains("version 2 is already active");
+    void latestBringsTheFirstReleaseUpToDateWithoutAddingAService() throws IOException {
+        Path dir = firstRelease("all");
+        assertThat(run("upgrade", "activate", "--dir", dir, "--latest")).contains("Then start all replicas again");
+        start(dir, 0, 1, 2, 3);
+        assertThat(run("upgrade", "activate", "--dir", dir, "--latest", "--dry-run"))
+                .contains("pbft-features from 3 to " + FeatureLevel.NEWEST)
+                .endsWith("Nothing was changed.");
 
-        // The preparation is durable, so it survives a restart.
-        replicas.stop(2);
-        ReplicaServer again = start(dir, 2, ServerOptions.DEFAULT);
-        replicas.stop(0);
-        assertThat(run("incr", "--dir", dir, "--client", 1, "visits")).isEqualTo("45");
-        assertThat(again.status().halted()).isNull();
+        assertThat(CommandRun.of("doctor", "--dir", dir).out()).contains("feature level 3", "--latest");
+        String exported = run("export", "--dir", dir);
+        JsonNode done = Json.parse(run("upgrade", "activate", "--dir", dir, "--latest", "--json"));
+
+        assertThat(done.findValuesAsText("name"))
+                .containsExactly("pbft-features", "pbft-layers", "zookeeper", "eventBytesMax");
+        replicas.awaitEra(1);
+        assertThat(run("upgrade", "activate", "--dir", dir, "--latest")).isEqualTo("The cluster is up to date.");
+        assertThat(CommandRun.of("doctor", "--dir", dir).out()).doesNotContain("feature level");
+        Map<String, String> rows = new TreeMap<>();
+        assertThat(run("export", "--dir", dir)).isEqualTo(exported);
+        exported.lines()
+                .map(Json::parse)
+                .filter(row -> !row.path("key").asText().startsWith("bench/"))
+                .forEach(row ->
+                        rows.put(row.path("key").asText(), row.path("value").asText()));
+        Map<String, String> expected = new TreeMap<>(Map.of("greeting", "goodbye", "visits", "42"));
+        expected.put("größe/ключ 鍵", "wert mit leerzeichen é");
+        expected.put("big", "x".repeat(120_000));
+        expected.put("last-before-kill", "yes");
+        for (int i = 1; i <= 11; i++) {
+            expected.put("key-" + i, "value-" + i);
+        }
+        assertThat(rows).isEqualTo(expected);
+        run("put", "--dir", dir, "watched", "yes");
+        assertThat(run("watch", "--dir", dir, "watched", "--after", 0, "--limit", 1, "--timeout", 60))
+                .contains("watched");
     }
 
     @Test
-    void dryRunRejectsASequenceNumberThatReplicasHavePassed() {
+    void dryRunRejectsASequenceNumberThatReplicasHavePassed() throws IOException {
+        Path dir = firstRelease("all");
         CommandRun real = CommandRun.of("upgrade", "activate", "--dir", dir, "--after", 5);
         assertThat(real.err()).contains("nothing can change after 5");
         assertThat(CommandRun.of("upgrade", "activate", "--dir", dir, "--after", 5, "--dry-run"))
@@ -141,87 +188,104 @@ class UpgradeTest {
     }
 
     @Test
-    @Tag("slow")
-    void operatorActivatesAfterEachMachineIsPrepared() throws IOException {
-        List<Path> machines = new ArrayList<>();
-        for (int id = 0; id < 4; id++) {
-            Path machine = Files.createDirectory(temp.resolve("machine-" + id));
-            Files.move(dir.resolve("replica-" + id), machine.resolve("replica-" + id));
-            copy(dir.resolve("cluster.json"), machine);
-            start(machine, id, ServerOptions.DEFAULT);
-            machines.add(machine);
-        }
-        awaitNoObstacle();
-        assertThat(run("upgrade", "activate", "--dir", dir)).startsWith("Replicas [0, 1, 2, 3] are not prepared");
-        String lastReport = "";
-        for (Path machine : machines) {
-            awaitPrepared(machine, machines.indexOf(machine));
-            if (!lastReport.isEmpty()) {
-                assertThat(CommandRun.of("upgrade", "activate", "--dir", machine)
-                                .err())
-                        .contains("the upgrade was started on another machine");
-            }
-            copy(dir.resolve("cluster.json"), machine);
-            lastReport = run("upgrade", "activate", "--dir", machine);
-            assertThat(machine.resolve("admin-0")).doesNotExist();
-        }
-        assertThat(lastReport).contains("All replicas are prepared", "administrator's key");
-        assertThat(CommandRun.of("config", "--dir", dir).err()).contains("administrators are not active");
-        awaitNoObstacle();
-        assertThat(run("upgrade", "activate", "--dir", dir)).contains("Version 2 is active");
-        assertThat(run("client", "add", "--dir", dir)).isEqualTo("3");
-        assertThat(run("get", "--dir", dir, "--client", 3, "greeting")).isEqualTo("goodbye");
-    }
-
-    /** Replicas that have just started are also reported as obstacles until they are ready. */
-    private void awaitOnlyMissingReplicaBlocks() {
-        long deadline = System.nanoTime() + TimeUnit.SECONDS.toNanos(60);
-        String refusal;
-        do {
-            refusal = CommandRun.of("upgrade", "activate", "--dir", dir).err();
-            assertThat(refusal).contains("version 2 cannot be activated: ", "replica 3: ", "Nothing was changed");
-            assertThat(System.nanoTime()).isLessThan(deadline);
-        } while (!refusal.contains("version 2 cannot be activated: replica 3: "));
-    }
-
-    /** Waits until the newly started replicas are ready. */
-    private void awaitNoObstacle() {
-        awaitPrepared(dir, 0);
-    }
-
-    /** Waits until a machine sees no obstacle and this many prepared replicas. Replicas poll their peers' status. */
-    private void awaitPrepared(Path machine, int count) {
-        long deadline = System.nanoTime() + TimeUnit.SECONDS.toNanos(60);
-        JsonNode status;
-        do {
-            assertThat(System.nanoTime()).isLessThan(deadline);
-            status = Json.parse(run("upgrade", "status", "--dir", machine, "--json"));
-        } while (!status.path("mayActivate").asBoolean()
-                || Collections.frequency(status.findValuesAsText("prepared"), "2") < count);
-    }
-
-    /** The fourth replica is on a machine on which the upgrade command was never run. */
-    @Test
-    void replicaThatMissedTheUpgradeHaltsAndCanBeRepaired() throws Exception {
-        Path other = unpack("other");
+    void repeatedMigrationKeepsTheAdministratorOfAMigratedReplica() throws IOException {
+        Path dir = firstRelease("all");
+        Path outdated = Files.copy(dir.resolve("cluster.json"), temp.resolve("cluster.json"));
         run("upgrade", "activate", "--dir", dir);
-        for (int id = 0; id < 3; id++) {
-            start(dir, id, ServerOptions.DEFAULT);
-        }
-        CompletableFuture<Throwable> halt = new CompletableFuture<>();
-        start(other, 3, ServerOptions.DEFAULT.withOnHalt(halt::complete));
-        assertThat(halt.get(30, TimeUnit.SECONDS))
-                .hasMessageContaining("there the cluster has administrators, here it has none")
-                .hasMessageContaining("pbft upgrade activate was not run on all machines");
-        replicas.stop(3);
-        assertThat(run("client", "add", "--dir", dir)).isEqualTo("3");
+        Files.move(dir.resolve("admin-0"), temp.resolve("safe"));
+        Map<Path, Digest> migrated = files(dir);
+        copy(outdated, dir);
+        Files.delete(dir.resolve("replica-3/cluster.first.json"));
 
+        run("upgrade", "activate", "--dir", dir);
+
+        assertThat(files(dir)).isEqualTo(migrated);
+    }
+
+    @Test
+    @Tag("slow")
+    void machinesMigrateAfterTheSameSequenceNumber() throws IOException {
+        Path dir = killed("half-prepared");
+        Path other = Files.createDirectory(temp.resolve("other"));
+        Files.move(dir.resolve("replica-0"), other.resolve("replica-0"));
+        assertThat(CommandRun.of("upgrade", "activate", "--dir", dir).err()).contains("only 3 of 4");
+        run("upgrade", "activate", "--dir", dir, "--after", 2_000);
         copy(dir.resolve("cluster.json"), other);
+        assertRefusesToStart(other, 0);
+        run("upgrade", "activate", "--dir", other, "--after", 2_000);
+
+        start(other, 0);
+        start(dir, 1, 2);
+        assertRecordedWritesAndAdministrator(dir);
+    }
+
+    /** The fourth replica is on a machine on which the migration was never run. */
+    @Test
+    void replicaThatMissedTheMigrationCanBeRepaired() throws Exception {
+        Path dir = firstRelease("all");
+        Path other = firstRelease("other");
+        run("upgrade", "activate", "--dir", dir);
+        start(dir, 0, 1, 2);
+        assertThat(run("client", "add", "--dir", dir)).isEqualTo("3");
+        copy(dir.resolve("cluster.json"), other);
+        assertRefusesToStart(other, 3);
+        assertThat(CommandRun.of("upgrade", "activate", "--dir", other).err()).contains("copy the files");
+
         copy(dir.resolve("replica-0/terms"), other.resolve("replica-3"));
         copy(dir.resolve("replica-0/cluster.first.json"), other.resolve("replica-3"));
-        ReplicaServer late = start(other, 3, ServerOptions.DEFAULT);
+        ReplicaServer late = start(other, 3).get(0);
         replicas.stop(0);
         run("put", "--dir", dir, "--client", 3, "with", "the fourth");
         assertThat(late.status().halted()).isNull();
+    }
+
+    @ParameterizedTest
+    @Tag("slow")
+    @ValueSource(strings = {"clients-0.1.0", "half-prepared", "prepared-at-64"})
+    void clusterThatWasKilledDuringAChangeMigrates(String scenario) throws IOException {
+        Path dir = killed(scenario);
+        assertRefusesToStart(dir, 0, 1, 2, 3);
+        run("upgrade", "activate", "--dir", dir);
+        start(dir, 0, 1, 2, 3);
+        assertRecordedWritesAndAdministrator(dir);
+        replicas.stop(1);
+        assertThat(run("incr", "--dir", dir, "visits")).isEqualTo("4");
+    }
+
+    /** Without replica 1, the cluster reaches no checkpoint from which replica 3 could fetch the write. */
+    @Test
+    @Tag("slow")
+    void laggingReplicaAcceptsAWriteOfTheReplacedKey() throws IOException {
+        Path dir = killed("clients-0.9.0");
+        run("upgrade", "activate", "--dir", dir);
+        start(dir, 0, 2, 3);
+        assertRecordedWritesAndAdministrator(dir);
+    }
+
+    @ParameterizedTest
+    @Tag("slow")
+    @ValueSource(strings = {"ordered", "activated"})
+    void orderedActivationNeedsNoMigration(String scenario) throws IOException {
+        Path dir = killed(scenario);
+        Map<Path, Digest> before = files(dir);
+        assertThat(CommandRun.of("upgrade", "activate", "--dir", dir).err()).contains("has already ordered");
+        assertThat(files(dir)).isEqualTo(before);
+        start(dir, 0, 1, 2);
+        run("config", "--dir", dir);
+
+        Files.move(dir.resolve("replica-3/state"), temp.resolve("lost"));
+        start(dir, 3);
+        replicas.stop(1);
+        assertRecordedWritesAndAdministrator(dir);
+    }
+
+    /** Its peers may have ordered the activation without it, and only their state can show that. */
+    @Test
+    void preparedReplicaStartsWithoutItsState() throws IOException {
+        Path dir = killed("prepared");
+        assertRefusesToStart(dir, 3);
+        Files.move(dir.resolve("replica-3/state"), temp.resolve("moved"));
+
+        assertThat(start(dir, 3).get(0).status().halted()).isNull();
     }
 }

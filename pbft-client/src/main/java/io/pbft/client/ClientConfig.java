@@ -94,10 +94,6 @@ public record ClientConfig(
                 "spreadBytes",
                 "0 to " + Limits.REQUEST_BYTES_MAX,
                 spreadBytes);
-        if (spreadBytes > 0 && !cluster.administrators().exist()) {
-            throw new ConfigException("spreadBytes requires protocol version 2, but cluster.json"
-                    + " names no administrators. Run \"pbft upgrade\" to upgrade the cluster");
-        }
         if (trustedReplica.isPresent()) {
             Members members = cluster.era().members();
             int id = trustedReplica.getAsInt();
@@ -283,7 +279,6 @@ public record ClientConfig(
      *
      * @param bytes the total size of a request's operations at which it is broadcast, for example 16,384. The default,
      *     0, disables the feature
-     * @throws ConfigException if the cluster has no administrators, because its replicas may not support the feature
      */
     public ClientConfig withSpreadBytes(int bytes) {
         return with(copy -> copy.spreadBytes = bytes);

@@ -168,8 +168,8 @@ final class SubscriptionDispatcher {
                 new EventsEndedException(
                         EventsEndedException.Reason.NOT_KEPT,
                         place,
-                        "this cluster stores no events, because eventBytesMax is 0. To enable events, stop all"
-                                + " replicas and run: pbft params set --dir D eventBytesMax=16777216");
+                        "this cluster stores no events, because eventBytesMax is 0. To enable events,"
+                                + " run: pbft params set --dir D eventBytesMax=16777216");
             case REFUSED ->
                 new EventsEndedException(
                         EventsEndedException.Reason.NOT_ALLOWED,

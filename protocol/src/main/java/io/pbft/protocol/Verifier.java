@@ -84,15 +84,13 @@ public final class Verifier {
     /**
      * The client keys that are accepted in each context.
      *
-     * @param directKeys the keys for requests received directly from a client
-     * @param relayedKeys the keys for requests in a batch or forwarded by a replica
+     * @param currentKeys the keys for requests outside a batch
      * @param keylessBatchKeys the keys for requests in a batch that lists no keys
      * @param keysInState whether clients are part of the replicated state, in which case batches list the keys
      * @param skipsClientSignatures whether the requests in a batch were verified earlier; see {@link #forLocalJournal}
      */
     private record AcceptedClients(
-            ClientKeys directKeys,
-            ClientKeys relayedKeys,
+            ClientKeys currentKeys,
             Optional<ClientKeys> keylessBatchKeys,
             boolean keysInState,
             boolean skipsClientSignatures) {
@@ -108,7 +106,7 @@ public final class Verifier {
         boolean has(int client) {
             return keysInState
                     ? client >= 0 && client <= RecoveryAgentIds.LAST_ID
-                    : skipsClientSignatures || !relayedKeys.of(client).isEmpty();
+                    : skipsClientSignatures || !currentKeys.of(client).isEmpty();
         }
     }
 
@@ -124,7 +122,7 @@ public final class Verifier {
     private Verifier(VerifierContext context, ClientKeys clients, SignatureScheme scheme, int cacheEntriesMax) {
         this(
                 context,
-                new AcceptedClients(clients, clients, Optional.of(clients), false, false),
+                new AcceptedClients(clients, Optional.of(clients), false, false),
                 scheme,
                 new SignatureCache(cacheEntriesMax),
                 new ApprovalVerifier(context.clusterId(), scheme, cacheEntriesMax / 4),
@@ -160,24 +158,6 @@ public final class Verifier {
     }
 
     /**
-     * Returns a verifier that accepts the given clients instead of those in its context.
-     *
-     * @param direct the clients whose requests are accepted directly
-     * @param fromOthers the clients whose requests are accepted in batches or when a replica forwards them. This
-     *     includes {@code direct} and any clients that other replicas may already, or still, serve
-     */
-    public Verifier withClients(ClientKeys direct, ClientKeys fromOthers) {
-        return new Verifier(
-                context,
-                new AcceptedClients(
-                        direct, fromOthers, Optional.of(fromOthers), false, clients.skipsClientSignatures()),
-                scheme,
-                cache,
-                approvals,
-                parallel);
-    }
-
-    /**
      * Returns a verifier for a cluster whose clients are part of the replicated state. Batches then list the keys of
      * their requests, because replicas execute a key change at different times and must still accept the same batches.
      *
@@ -200,7 +180,7 @@ public final class Verifier {
     private Verifier withClientsInState(ClientKeys now, Optional<ClientKeys> before) {
         return new Verifier(
                 context,
-                new AcceptedClients(now, now, before, true, clients.skipsClientSignatures()),
+                new AcceptedClients(now, before, true, clients.skipsClientSignatures()),
                 scheme,
                 cache,
                 approvals,
@@ -213,8 +193,8 @@ public final class Verifier {
      * proves that the batch is unchanged.
      */
     public Verifier forLocalJournal() {
-        AcceptedClients known = new AcceptedClients(
-                clients.directKeys(), clients.relayedKeys(), clients.keylessBatchKeys(), clients.keysInState(), true);
+        AcceptedClients known =
+                new AcceptedClients(clients.currentKeys(), clients.keylessBatchKeys(), clients.keysInState(), true);
         return new Verifier(context, known, scheme, cache, approvals, parallel);
     }
 
@@ -259,7 +239,7 @@ public final class Verifier {
                 && clients.keysInState()
                 && from.index() < Limits.REPLICAS_MAX
                 && learnerMaySend(from.index(), message)
-                && !clients.directKeys().of(LearnerIds.clientId(from.index())).isEmpty();
+                && !clients.currentKeys().of(LearnerIds.clientId(from.index())).isEmpty();
     }
 
     /** A learner may send only a status, a state fetch or its own request. */
@@ -447,7 +427,7 @@ public final class Verifier {
             throw new ValidationFailure(Rejection.WRONG_SENDER, "a REQUEST of " + client + " from " + from);
         }
         validator.checkStatement(signed.statement());
-        List<PublicKey> known = (from.isClient() ? clients.directKeys() : clients.relayedKeys()).of(client.index());
+        List<PublicKey> known = clients.currentKeys().of(client.index());
         if (known.isEmpty() && LearnerIds.isLearner(client.index())) {
             throw new ValidationFailure(
                     Rejection.OTHER_ERA, "REQUEST by " + client + ", who is a member, or is not to join");
@@ -582,7 +562,7 @@ public final class Verifier {
         Signed<Request> request = batch.requests().get(index);
         List<PublicKey> known = batch.keys().isEmpty()
                 ? clients.keylessBatchKeys()
-                        .orElse(clients.relayedKeys())
+                        .orElse(clients.currentKeys())
                         .of(request.statement().client())
                 : List.of(batch.keys().get(index));
         if (findSigningKey(request, known).isEmpty()) {
@@ -642,7 +622,7 @@ public final class Verifier {
         if (signer.isReplica()) {
             return isSignatureValid(signed, context.replicaKey(signer.index()));
         }
-        return findSigningKey(signed, clients.relayedKeys().of(signer.index())).isPresent();
+        return findSigningKey(signed, clients.currentKeys().of(signer.index())).isPresent();
     }
 
     private Optional<PublicKey> findSigningKey(Signed<?> signed, List<PublicKey> known) {

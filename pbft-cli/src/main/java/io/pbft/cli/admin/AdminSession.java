@@ -6,7 +6,6 @@ import io.pbft.cli.probe.ClusterProbe;
 import io.pbft.client.PbftClient;
 import io.pbft.client.PbftException;
 import io.pbft.client.ReadMode;
-import io.pbft.client.RejectedException;
 import io.pbft.client.admin.AdminException;
 import io.pbft.client.admin.internal.AdminConnection;
 import io.pbft.client.admin.internal.ErrorAdvice;
@@ -19,7 +18,6 @@ import io.pbft.crypto.PublicKey;
 import io.pbft.crypto.io.DurableFiles;
 import io.pbft.protocol.Administrators;
 import io.pbft.protocol.ClusterConfig;
-import io.pbft.protocol.membership.AdminOperation;
 import io.pbft.protocol.membership.AdminResult;
 import io.pbft.protocol.membership.Registration;
 import io.pbft.protocol.membership.ServiceChange;
@@ -37,21 +35,15 @@ import java.util.Optional;
 import java.util.Set;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
-import org.slf4j.Logger;
-import org.slf4j.LoggerFactory;
 
 /**
  * Adapts an {@link AdminConnection} to the command line. It reads the keys from files, records changes in
  * {@code cluster.json}, and names commands in error messages. The caller must close it.
  */
 public final class AdminSession extends AdminConnection implements KeyRotation.Session {
-    private static final Logger LOG = LoggerFactory.getLogger(AdminSession.class);
     private static final Duration TIMEOUT = Duration.ofSeconds(30);
     private static final Duration NEXT_KEY_TIMEOUT = Duration.ofSeconds(5);
     private static final Duration PROBE_TIMEOUT = Duration.ofSeconds(5);
-
-    /** Long enough for a busy cluster to advance by a full log window. */
-    private static final Duration ACTIVATION_TIMEOUT = Duration.ofSeconds(60);
 
     private final ClusterDirectory clusterDirectory;
 
@@ -71,8 +63,8 @@ public final class AdminSession extends AdminConnection implements KeyRotation.S
             ClusterDirectory directory, ClusterConfig cluster, List<Path> keyFiles, Duration timeout) {
         if (!cluster.administrators().exist()) {
             throw CliException.usage(directory.configFile()
-                    + " lists no administrators, so the cluster serves only the clients in that file."
-                    + " See docs/how-to/reconfigure.md for how to change them");
+                    + " lists no administrators. Copy the cluster's current file, or migrate the cluster from protocol"
+                    + " version 1 with 'pbft upgrade activate'");
         }
         // The superclass repeats these checks, but cannot name the files.
         List<Bytes> keys = new ArrayList<>();
@@ -134,7 +126,7 @@ public final class AdminSession extends AdminConnection implements KeyRotation.S
         String dir = " --dir " + clusterDirectory.path();
         return switch (advice) {
             case NO_REPLY -> ". To check whether the change was applied, run: pbft config" + dir;
-            case UPGRADE_UNFINISHED -> ". Finish the upgrade with: pbft upgrade activate" + dir;
+            case UPGRADE_UNFINISHED -> ". Stop all replicas, and run: pbft upgrade activate" + dir;
             case CONCURRENT_CHANGE -> ". Check 'pbft config' and retry";
             case MISSING_SIGNATURES -> ". Pass each key with --admin";
             case UNKNOWN_CLIENT -> "; see: pbft config" + dir;
@@ -152,43 +144,6 @@ public final class AdminSession extends AdminConnection implements KeyRotation.S
     /** Starts a change that updates the cluster directory and reports its progress on {@code err}. */
     Reconfiguration reconfiguration(PrintWriter err) {
         return new Reconfiguration(this, new ReconfigurationProgress(clusterDirectory, err));
-    }
-
-    /**
-     * Activates administrators in a cluster that runs without them, and waits until they are active.
-     *
-     * @return the sequence number after which they are active
-     */
-    long activateAdministrators() {
-        long after = call(new AdminOperation.ActivateRegistry(), AdminResult.ChangeResult.class)
-                .number();
-        long deadline = System.nanoTime() + ACTIVATION_TIMEOUT.toNanos();
-        while (!areAdministratorsActive()) {
-            if (System.nanoTime() - deadline > 0) {
-                throw CliException.unreachable("version 2 becomes active after sequence number " + after
-                        + ", but the cluster did not reach it within " + ACTIVATION_TIMEOUT.toSeconds()
-                        + " s. Find the cause with: pbft doctor --dir " + clusterDirectory.path()
-                        + ". Then check with: pbft upgrade status --dir " + clusterDirectory.path());
-            }
-        }
-        return after;
-    }
-
-    /**
-     * Before the activation, replicas reject or ignore this query. Each attempt uses a new client to avoid the growing
-     * retransmission backoff.
-     */
-    private boolean areAdministratorsActive() {
-        try (PbftClient pollClient = PbftClient.connect(clientConfig().withDeadline(POLL_TIMEOUT))) {
-            Bytes response =
-                    pollClient.call(new AdminOperation.ReadEraStatus().encode()).result();
-            return AdminResult.decode(response) instanceof AdminResult.EraStatus;
-        } catch (RejectedException e) {
-            throw e;
-        } catch (PbftException e) {
-            LOG.debug("administrators have not begun: {}", e.getMessage());
-            return false;
-        }
     }
 
     /** Upgrades the service from one version to another. */

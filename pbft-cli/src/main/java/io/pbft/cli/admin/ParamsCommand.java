@@ -1,7 +1,6 @@
 package io.pbft.cli.admin;
 
 import com.fasterxml.jackson.databind.node.ObjectNode;
-import io.pbft.cli.cluster.ClusterDirOption;
 import io.pbft.cli.cluster.ClusterDirectory;
 import io.pbft.cli.governance.ProposeOptions;
 import io.pbft.cli.governance.StallRisks;
@@ -41,25 +40,20 @@ public final class ParamsCommand extends CommandGroup {
             description = {
                 "Set protocol parameters. New values take effect at a sequence number that no"
                         + " replica has reached, so completed operations keep their results.",
-                "The cluster keeps running. If it has no administrators, stop all replicas first."
+                "The cluster keeps running."
             },
             footer = {
                 "Examples:",
                 "  pbft params set --dir D sessionWindow=8192 window=512",
-                "  pbft params set --dir D sessionWindow=8192 --after 640",
                 "  pbft params set --dir D preferredPrimary=2",
-                "  pbft params set --dir D preferredPrimary=none",
-                "",
-                "If a cluster without administrators spans several machines, first run with"
-                        + " --dry-run on each machine. Then pass the highest reported number to --after on all"
-                        + " of them."
+                "  pbft params set --dir D preferredPrimary=none"
             })
     static final class SetCommand implements Callable<Integer> {
         @Spec
         private CommandSpec spec;
 
         @Mixin
-        private ClusterDirOption dir;
+        private AdminOptions options;
 
         @Parameters(
                 arity = "1..*",
@@ -67,50 +61,24 @@ public final class ParamsCommand extends CommandGroup {
                 description = "A parameter name from cluster.json and its new value.")
         private List<String> assignments;
 
-        @Option(names = "--admin", paramLabel = "FILE", description = AdminOptions.ADMIN_KEY_HELP)
-        private List<Path> adminKeyFiles = new ArrayList<>();
-
-        @Mixin
-        private OfflineChangeOptions offlineOptions;
+        @Option(names = "--after", paramLabel = "NUMBER", hidden = true)
+        private long afterSeq;
 
         @Mixin
         private ProposeOptions proposal;
 
         @Override
         public Integer call() {
+            if (afterSeq != 0) {
+                throw CliException.usage(
+                        "--after no longer applies, because the running replicas choose the sequence"
+                                + " number. If the cluster has no administrators, first migrate it with 'pbft upgrade activate'");
+            }
             if (proposal.isRequested()) {
                 return proposal.writeEvenIfStalled(
                         () -> assignments.stream().map(SetCommand::action).toList());
             }
-            ClusterDirectory directory = dir.clusterDirectory();
-            ClusterConfig before = directory.readNewestConfig();
-            if (before.administrators().exist()) {
-                changeOnline(directory);
-                return Exit.OK;
-            }
-            ClusterConfig next = withAssignments(directory.configFile(), before, List::of);
-            if (next.parameters().ledger() != before.parameters().ledger()) {
-                throw CliException.usage(
-                        "cannot change the parameter ledger in a cluster without administrators, because a "
-                                + "ledger starts with a reconfiguration. Run 'pbft upgrade activate' first. Nothing was"
-                                + " changed");
-            }
-            if (next.parameters().hasPreferredPrimary() && !before.parameters().hasPreferredPrimary()) {
-                throw CliException.usage(
-                        "cannot prefer a primary in a cluster without administrators. Run 'pbft upgrade"
-                                + " activate' first. Nothing was changed");
-            }
-            if (next.parameters().checkpointInterval() != before.parameters().checkpointInterval()
-                    || next.parameters().window() < before.parameters().window()) {
-                throw CliException.usage("cannot change checkpointInterval or reduce window in a cluster without"
-                        + " administrators, because the replicas' journaled votes depend on them."
-                        + " Nothing was changed");
-            }
-            long from = offlineOptions.applyToLocalReplicas(directory, before, next);
-            if (!offlineOptions.dryRun()) {
-                directory.replaceConfig(next);
-            }
-            print(directory, from);
+            change(options.clusterDirectory());
             return Exit.OK;
         }
 
@@ -130,21 +98,17 @@ public final class ParamsCommand extends CommandGroup {
             return parts;
         }
 
-        private void changeOnline(ClusterDirectory directory) {
-            if (offlineOptions.afterSeq() != 0) {
-                throw CliException.usage("--after does not apply to a cluster with administrators, because its"
-                        + " replicas choose the sequence number");
-            }
+        private void change(ClusterDirectory directory) {
             PrintWriter out = spec.commandLine().getOut();
             long number = 0;
             String summary;
-            try (AdminSession session = AdminOptions.connect(directory, adminKeyFiles)) {
+            try (AdminSession session = options.connect()) {
                 Reconfiguration change =
                         session.reconfiguration(spec.commandLine().getErr());
                 ClusterConfig before = change.currentConfig();
                 ClusterConfig next = withAssignments(directory.configFile(), before, () -> session.probe(before));
 
-                if (offlineOptions.dryRun()) {
+                if (options.dryRun()) {
                     change.dryRun(before.replicas(), next.parameters());
                     summary = "The new values can be applied. Nothing was changed.";
                 } else {
@@ -152,11 +116,11 @@ public final class ParamsCommand extends CommandGroup {
                     summary = "The new values are active and saved in " + directory.configFile() + ".";
                 }
             }
-            if (offlineOptions.json()) {
+            if (options.json()) {
                 ObjectNode document = Json.object();
                 document.put("id", number);
                 document.put("configuration", number);
-                document.put("changed", !offlineOptions.dryRun());
+                document.put("changed", !options.dryRun());
                 Json.print(out, document);
             } else {
                 out.println(summary);
@@ -182,23 +146,6 @@ public final class ParamsCommand extends CommandGroup {
             risks.addAll(StallRisks.ofHeaps(before.parameters(), next.parameters(), probe));
             proposal.risks().confirm(risks);
             return next;
-        }
-
-        private void print(ClusterDirectory directory, long from) {
-            PrintWriter out = spec.commandLine().getOut();
-            if (offlineOptions.json()) {
-                ObjectNode document = Json.object();
-                document.put("id", from);
-                document.put("after", from);
-                document.put("changed", !offlineOptions.dryRun());
-                Json.print(out, document);
-            } else if (offlineOptions.dryRun()) {
-                out.println("The new values can take effect after sequence number " + from + ". Nothing was changed.");
-            } else {
-                out.println("Updated " + directory.configFile()
-                        + ". The new values take effect after sequence number " + from
-                        + ". Start the replicas again.");
-            }
         }
     }
 }

@@ -20,14 +20,12 @@ import java.util.Map;
 import java.util.TreeMap;
 
 /**
- * The protocol versions that a running cluster's replicas support, and the obstacles to an upgrade.
+ * The builds and service versions of a running cluster's replicas, and the obstacles to an activation.
  *
  * @param activeVersion the active protocol version
- * @param obstacles the reason why a replica blocks version {@link Versions#NEWEST_PROTOCOL}, by replica ID
+ * @param obstacles the reason why a replica is not ready for an activation, by replica ID
  */
 record UpgradeReadiness(int activeVersion, List<ProbeResult> probeResults, Map<Integer, String> obstacles) {
-    private static final String ROW_FORMAT = "%-8s %-15s %-8s %-9s %-9s %-20s %s";
-
     /** @throws io.pbft.support.CliException if this machine has no way to query the replicas */
     static UpgradeReadiness of(ClusterDirectory directory, ClusterConfig cluster) {
         List<ProbeResult> all = StatusCollector.collect(directory, cluster).replicas();
@@ -49,10 +47,7 @@ record UpgradeReadiness(int activeVersion, List<ProbeResult> probeResults, Map<I
     private static String obstacle(ProbeResult probe) {
         HealthReport health = probe.report();
         if (health == null) {
-            return probe.silent() ? "it is busy, or runs release 0.1.0, which sends no status" : probe.problem();
-        }
-        if (health.versions().protocol() < Versions.NEWEST_PROTOCOL) {
-            return "its build speaks version " + health.versions().protocol() + " alone";
+            return probe.silent() ? "it sent no status in time" : probe.problem();
         }
         if (health.status().halted() != null) {
             return "it has halted: " + health.status().halted();
@@ -68,39 +63,17 @@ record UpgradeReadiness(int activeVersion, List<ProbeResult> probeResults, Map<I
         return String.join("; ", differences);
     }
 
-    boolean isLatestVersionActive() {
-        return activeVersion == Versions.NEWEST_PROTOCOL;
-    }
-
-    boolean mayActivate() {
-        return !isLatestVersionActive() && obstacles.isEmpty();
-    }
-
     /** Returns whether any replica is running. */
     boolean isAnyReplicaRunning() {
         return probeResults.stream().anyMatch(probe -> probe.silent() || probe.report() != null);
-    }
-
-    /** Returns the replicas that are not known to be prepared for the next version. */
-    List<Integer> unpreparedReplicas() {
-        return probeResults.stream()
-                .filter(probe ->
-                        probe.report() == null || probe.report().versions().prepared() < Versions.NEWEST_PROTOCOL)
-                .map(ProbeResult::id)
-                .toList();
-    }
-
-    String describeObstacles() {
-        List<String> all = new ArrayList<>();
-        obstacles.forEach((replica, detail) -> all.add("replica " + replica + ": " + detail));
-        return String.join("; ", all);
     }
 
     ObjectNode toJson() {
         ObjectNode document = Json.object();
         document.put("inForce", activeVersion);
         document.put("newest", Versions.NEWEST_PROTOCOL);
-        document.put("mayActivate", mayActivate());
+        // No protocol version can be activated while the replicas run.
+        document.put("mayActivate", false);
         ServiceListing.addTo(document.putArray("services"), services());
         ArrayNode list = document.putArray("replicas");
         for (ProbeResult probe : probeResults) {
@@ -151,34 +124,26 @@ record UpgradeReadiness(int activeVersion, List<ProbeResult> probeResults, Map<I
     }
 
     void print(PrintWriter out) {
-        out.println(String.format(
-                        Locale.ROOT, ROW_FORMAT, "replica", "build", "supports", "prepared", "active", "service", "")
-                .strip());
+        printRow(out, "replica", "build", "service", "");
         for (ProbeResult probe : probeResults) {
             HealthReport health = probe.report();
             String obstacle = obstacles.getOrDefault(probe.id(), "");
-            out.println((health == null
-                            ? String.format(Locale.ROOT, ROW_FORMAT, probe.id(), "-", "-", "-", "-", "-", obstacle)
-                            : String.format(
-                                    Locale.ROOT,
-                                    ROW_FORMAT,
-                                    probe.id(),
-                                    health.version(),
-                                    "1 to " + health.versions().protocol(),
-                                    health.versions().prepared(),
-                                    health.versions().inForce(),
-                                    describeService(health.versions()),
-                                    obstacle))
-                    .stripTrailing());
+            if (health == null) {
+                printRow(out, probe.id(), "-", "-", obstacle);
+            } else {
+                printRow(out, probe.id(), health.version(), describeService(health.versions()), obstacle);
+            }
         }
         printServices(out);
-        if (isLatestVersionActive()) {
-            out.println("Version " + activeVersion + " of the protocol is active. It is the latest version.");
-        } else if (mayActivate()) {
-            out.println("Version 1 of the protocol is active. Activate version 2 with: pbft upgrade activate");
-        } else {
-            out.println(
-                    "Version 1 of the protocol is active. Version 2 cannot be activated yet: " + describeObstacles());
+        if (probeResults.stream().anyMatch(probe -> probe.report() != null)) {
+            out.println("Version " + activeVersion + " of the protocol is active. "
+                    + (activeVersion == Versions.NEWEST_PROTOCOL
+                            ? "It is the latest version."
+                            : "For the migration, see 'pbft upgrade activate --help'."));
         }
+    }
+
+    private static void printRow(PrintWriter out, Object... cells) {
+        out.println(String.format(Locale.ROOT, "%-8s %-15s %-20s %s", cells).stripTrailing());
     }
 }

@@ -119,6 +119,7 @@ public final class DoctorCommand implements Callable<Integer> {
         }
         checkRisks(cluster, health, findings);
         Optional<PrimarySuggestion> suggestion = PrimarySuggestion.of(cluster, health.replicas());
+        Optional<LaggingLevel> lagging = LaggingLevel.of(cluster, health.replicas());
         PrintWriter out = spec.commandLine().getOut();
         if (json) {
             ObjectNode document = toJson(health, findings);
@@ -126,9 +127,11 @@ public final class DoctorCommand implements Callable<Integer> {
                     .put("replica", best.replica())
                     .put("millis", best.millis())
                     .put("currentMillis", best.currentMillis()));
+            lagging.ifPresent(level -> level.addTo(document));
             Json.print(out, document);
         } else {
             print(out, directory, health, findings);
+            lagging.ifPresent(level -> level.print(out, directory));
             if (suggestion.isPresent()) {
                 printSuggestion(out, directory, cluster, suggestion.get());
             }

@@ -98,10 +98,9 @@ final class RepairPrepareCommand implements Callable<Integer> {
     private void prepare() throws InterruptedException {
         List<LocalReplica> replicas = local.read();
         ReplicaHistory latest = RepairEvidence.latestOf(histories(replicas));
-        if (!latest.cluster().administrators().exist()
-                || latest.cluster().parameters().checkpointInterval() == 1) {
-            throw CliException.failed("cannot repair a cluster without administrators, or with a checkpoint"
-                    + " interval of 1. Back it up, and restore a new one");
+        if (latest.cluster().parameters().checkpointInterval() == 1) {
+            throw CliException.failed(
+                    "cannot repair a cluster with a checkpoint" + " interval of 1. Back it up, and restore a new one");
         }
         Optional<RepairFile> given = earlierFile
                 .or(() -> Optional.of(output).filter(RepairReview::isRepair))

@@ -58,11 +58,6 @@ abstract class GuestClientCommand implements Callable<Integer> {
         ClientConfig config = identity.config().withCloseTimeout(CLOSE_TIMEOUT);
         String activate =
                 "pbft upgrade activate --dir " + identity.clusterDirectory().path();
-        if (!config.cluster().administrators().exist()) {
-            // Replicas of release 0.1.0 may remain. They would reject the request differently, and so diverge.
-            throw CliException.usage("Guests need protocol version 2, and cluster.json shows that it is not active."
-                    + " Upgrade all replicas and run " + activate + ", or copy the current cluster.json");
-        }
         try (PbftClient client = PbftClient.connect(config)) {
             return run(new GuestClient(client), out);
         } catch (OperationFailedException e) {

@@ -96,9 +96,6 @@ public final class RecoverCommand extends CommandGroup {
             ClusterConfig cluster = new ClusterDirectory(data.path()).readNewestConfig();
             ReplicaFolder replica = ReplicaFolder.of(data.path(), data.id());
             DirectoryMarkers.requireDirectory(replica);
-            if (!cluster.administrators().exist()) {
-                throw CliException.usage("proactive recovery needs protocol version 2. Run: pbft upgrade activate");
-            }
             PublicKey key;
             try {
                 if (!data.otherReplicaDirectories().isEmpty()) {

@@ -93,6 +93,12 @@ class ReleasedClustersIT {
             TestToken.pass(
                     "ledger", "verify", observer.url(), "--genesis", genesis, "--head", temp.resolve("saved.head"));
         }
+
+        assertThat(LatestRelease.activateByProposals(temp)).containsExactly("pbft-features", "pbft-layers");
+        expected.put("birch/upgraded", "yes");
+        assertThat(ReleasedDataTest.entries(run("export", "birch/", "--dir", shop)))
+                .isEqualTo(expected);
+        LatestRelease.assertReplays(temp.resolve("acme"), 0, genesis);
     }
 
     @Test
@@ -129,7 +135,13 @@ class ReleasedClustersIT {
             // The last transfer of 7 is only in the journals.
             Bytes balance = Service.prefix("bank").concat(Bytes.utf8("{\"type\":\"Balance\",\"account\":\"bob\"}"));
             assertThat(client.call(balance).result().toUtf8()).isEqualTo("107");
+            String rows = run("export", "--dir", dir);
+
+            assertThat(LatestRelease.activate(dir)).containsExactly("pbft-features", "pbft-layers");
+            assertThat(client.call(balance).result().toUtf8()).isEqualTo("107");
+            assertThat(run("export", "--dir", dir)).isEqualTo(rows);
         }
+        LatestRelease.assertReplays(dir, 0, temp.resolve("genesis.json"), "--service", temp.resolve("services.jar"));
     }
 
     @Test
@@ -154,6 +166,8 @@ class ReleasedClustersIT {
         assertThat(grant.path("quotaBytes").asLong()).isEqualTo(10 << 20);
         assertThat(config.path("ledgerBudgets").findValuesAsText("bytesPerDay")).contains("1073741824");
 
+        assertThat(LatestRelease.activateByProposals(temp)).containsExactly("pbft-features");
+        assertAssets(shop);
         run("call", "--dir", shop, "--service", "registry", "{\"type\":\"Register\",\"id\":\"upgraded\"}");
         // A backup makes the replicas certify a new head.
         String backup = run("backup", temp.resolve("new.backup"), "--dir", temp.resolve("acme"), "--id", 0, "--json");

@@ -88,13 +88,29 @@ class ReleasedDataTest {
     }
 
     @Test
-    void killedClusterRestartsWithItsDataAndPermissions() throws IOException {
+    @Tag("slow")
+    void killedClusterKeepsItsDataAndPermissionsUpToTheLatestLevel() throws IOException {
         Path dir = temp.resolve("c");
         // Clients that start in era 0 would adopt the original ports from the signed reconfiguration.
         Files.copy(secondEra, firstEra, StandardCopyOption.REPLACE_EXISTING);
         ReleasedArchive.movePorts(dir, firstPort, FreePorts.reserveOn("127.0.0.1", 5));
         start(dir, 0, 1, 2, 4);
+        replicas.awaitEra(1);
+        assertRecordedData(dir);
 
+        assertThat(LatestRelease.activate(dir))
+                .isEqualTo(
+                        formatVersion == 2
+                                ? List.of("pbft-features", "pbft-layers", "zookeeper")
+                                : List.of("pbft-features", "pbft-layers", "etcd", "guest", "zookeeper"));
+        assertRecordedData(dir);
+
+        // With replica 0 stopped, every quorum includes the replica that joined in era 1.
+        replicas.stop(0);
+        assertThat(run("incr", "--dir", dir, "visits")).isEqualTo("42");
+    }
+
+    private void assertRecordedData(Path dir) throws IOException {
         Map<String, String> expected = entriesInBackup();
         expected.put("last-before-kill", word);
         assertThat(entries(run("export", "--dir", dir))).isEqualTo(expected);
@@ -114,10 +130,6 @@ class ReleasedDataTest {
         assertThat(CommandRun.of("incr", "--dir", dir, "--client", 2, "visits").exit())
                 .isEqualTo(Exit.NEGATIVE_RESULT);
         assertThat(run("config", "--dir", dir)).containsPattern("client-3 .*revoked");
-
-        // With replica 0 stopped, every quorum includes the replica that joined in era 1.
-        replicas.stop(0);
-        assertThat(run("incr", "--dir", dir, "visits")).isEqualTo("42");
     }
 
     @Test

@@ -58,7 +58,7 @@ class ReleasedFeatureLevelIT {
         try (PbftClient client = start("/version-6.zip", 29_100, "shop")) {
             // The rows also have random tokens, so their expected values come from the recorded state.
             String recorded = ReleasedInvoicesTest.query(client, "DueBy", allRows);
-            decide("upgrade", "activate", "--service=pbft-features=6");
+            assertThat(LatestRelease.activateByProposals(root)).containsExactly("pbft-features");
             ReleasedInvoicesTest.assertTable(client, root, ReleasedInvoicesTest.STATUSES);
             activate("jars/invoices-2.jar", 3);
 
@@ -79,7 +79,7 @@ class ReleasedFeatureLevelIT {
         // Its deadline had passed, so this timer has the agreed time of the recorded call.
         String failed = "service\tbroken\tFAILED\t2027-01-03T05:58:15.110Z\tescrows";
         try (PbftClient client = start("/version-7.zip", 29_500, "acme")) {
-            decide("upgrade", "activate", "--service=pbft-features=6");
+            assertThat(LatestRelease.activateByProposals(root)).containsExactly("pbft-features");
             awaitIndex("\"Largest\",\"atMost\":0");
             ReleasedEscrowsTest.assertRows(client);
             assertThat(timers().lines()).containsExactlyInAnyOrder(waiting, failed);

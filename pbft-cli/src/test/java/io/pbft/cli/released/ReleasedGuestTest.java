@@ -78,7 +78,7 @@ class ReleasedGuestTest {
         Response old = request();
         assertThat(old).isEqualTo(new Response(1, -EINVAL, 0, old.checksum()));
 
-        run("upgrade", "activate", "--dir", dir, "--service", "guest=3");
+        assertThat(LatestRelease.activate(dir)).contains("guest");
         replicas.stopAll();
         startReplicas();
         Response activated = request();

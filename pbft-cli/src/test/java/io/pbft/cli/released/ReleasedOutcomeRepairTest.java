@@ -80,6 +80,14 @@ class ReleasedOutcomeRepairTest {
         Eventually.holds(
                 "the ledger replays both repairs",
                 () -> replay().path("repairs").size() == 2);
+
+        replicas.startWithJars(dir, 0, jars);
+        replicas.awaitEra(replicas.status(1).era());
+        String notes = run("call", "--dir", dir, "--service", "escrows", "{\"type\":\"Notes\"}");
+        assertThat(LatestRelease.activate(dir)).containsExactly("pbft-features");
+        assertThat(run("call", "--dir", dir, "--service", "escrows", "{\"type\":\"Notes\"}"))
+                .isEqualTo(notes);
+        LatestRelease.assertReplays(dir, 1, dir.resolve("replica-1/cluster.first.json"), "--service", jars);
     }
 
     private JsonNode replay() {

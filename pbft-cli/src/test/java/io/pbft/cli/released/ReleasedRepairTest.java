@@ -70,6 +70,15 @@ class ReleasedRepairTest {
         Eventually.holds(
                 "the ledger replays both repairs",
                 () -> replay().path("repairs").size() == 2);
+
+        run("repair", "apply", "--dir", dir, "--id", 0, root.resolve("second.repair"), root.resolve("second.approval"));
+        replicas.startWithJars(dir, 0, jars);
+        replicas.awaitEra(replicas.status(1).era());
+        String rows = run("call", "--dir", dir, "--service", "stamps", "--query", "{\"type\":\"All\"}");
+        assertThat(LatestRelease.activate(dir)).containsExactly("pbft-features");
+        assertThat(run("call", "--dir", dir, "--service", "stamps", "--query", "{\"type\":\"All\"}"))
+                .isEqualTo(rows);
+        LatestRelease.assertReplays(dir, 1, dir.resolve("replica-1/cluster.first.json"), "--service", jars);
     }
 
     private JsonNode replay() {

@@ -78,6 +78,7 @@ class ReleasedTicketsTest {
             replicas.startWithJars(dir, id, jars);
         }
         replicas.awaitEra(0);
+        LatestRelease.activate(dir);
         assertThat(run("get", "--dir", dir, "--client=0", "--timeout=120", "last-before-kill"))
                 .isEqualTo("theta");
         Eventually.holds(

@@ -137,6 +137,11 @@ public final class JournalContents {
         return new OutcomeHistory(outcomes, outcomeCertificates);
     }
 
+    /** Returns the batches whose PRE-PREPARE the replica has sent or accepted, whether or not they were prepared. */
+    public List<Batch> proposedBatches() {
+        return prePrepares.stream().map(ProposedBatch::batch).toList();
+    }
+
     /** Returns the prepared batch with the highest view for each sequence number, in ascending order. */
     public List<PreparedBatch> batches() {
         Map<Digest, Batch> proposed = new HashMap<>();

@@ -10,7 +10,7 @@ import io.pbft.protocol.ConfigException;
 import io.pbft.protocol.service.JarVersion;
 import io.pbft.replica.StateMachine;
 import io.pbft.replica.server.admin.AdminEndpoint;
-import io.pbft.replica.server.config.ProtocolUpgradeWatcher;
+import io.pbft.replica.server.config.RegistryMigration;
 import io.pbft.replica.server.config.ServiceIdentity;
 import io.pbft.replica.server.disk.Storage;
 import io.pbft.replica.server.files.DirectoryMarkers;
@@ -64,7 +64,6 @@ public final class ReplicaServer implements AutoCloseable {
     private boolean closed;
 
     private volatile EraServer currentServer;
-    private final ProtocolUpgradeWatcher upgradeWatcher;
     private final ProofMerger proofMerger;
 
     /** Stays open on the same port across eras. */
@@ -97,7 +96,6 @@ public final class ReplicaServer implements AutoCloseable {
      */
     public static ReplicaServer start(
             ClusterConfig config, int id, Path folder, StateMachine stateMachine, ServerOptions options) {
-        LmdbStateStore.freeSpaceForStartup(folder);
         Storage storage = Storage.onDisk(options.verifierThreads() > 0);
         return start(config, id, new ReplicaFolder(folder), stateMachine, options, storage);
     }
@@ -109,8 +107,10 @@ public final class ReplicaServer implements AutoCloseable {
             StateMachine stateMachine,
             ServerOptions options,
             Storage storage) {
-        ClusterConfig newest = ReusedReplicaId.skipFormerMember(
-                folder.newest(ProtocolUpgradeWatcher.applyPreparedUpgrade(folder, config)), id, folder);
+        ClusterConfig stored = folder.newest(RegistryMigration.withPreparedRegistry(folder, config));
+        RegistryMigration.requireActivated(folder, stored);
+        LmdbStateStore.freeSpaceForStartup(folder.path());
+        ClusterConfig newest = ReusedReplicaId.skipFormerMember(stored, id, folder);
         ReplicaIdentity.address(newest, id, folder);
         DirectoryMarkers.requireDirectory(folder);
         ServiceIdentity.of(stateMachine).checkAndStore(folder);
@@ -147,7 +147,6 @@ public final class ReplicaServer implements AutoCloseable {
             this.currentServer = startEraServer(cluster, this.options, null);
             proofMerger.startMergeIfDue(cluster.era().number());
         }
-        this.upgradeWatcher = new ProtocolUpgradeWatcher(replicaDirectory, this::cluster, this::onEraEnded);
         this.adminEndpoint = openAdminEndpoint(options);
     }
 
@@ -293,7 +292,7 @@ public final class ReplicaServer implements AutoCloseable {
         InetSocketAddress listening = before.listenAddress();
         boolean keepsAddress = ReplicaIdentity.address(before.cluster(), id, replicaDirectory)
                 .equals(ReplicaIdentity.address(next, id, replicaDirectory));
-        // A protocol upgrade for administrators restarts in the same era and hands nothing over.
+        // A restart for a missing jar stays in the same era and hands nothing over.
         boolean endsEra = next.era().number() > before.cluster().era().number();
         @Nullable EraHandoff handoff = null;
         if (keepsAddress && endsEra && !skips) {
@@ -363,7 +362,6 @@ public final class ReplicaServer implements AutoCloseable {
         synchronized (lifecycleLock) {
             boolean wasRunning = !closed;
             closed = true;
-            upgradeWatcher.close();
             currentServer.handOverPrimaryRole();
             currentServer.close();
             proofMerger.close();

@@ -104,7 +104,8 @@ class CorruptionTest {
             increment(running, interval * CHECKPOINTS / 2 + interval / 2 + 1);
         }
         copy(ReplicaFolder.of(directory, ID).path(), whole);
-        verifier = new Verifier(VerifierContext.of(cluster).withSelf(NodeId.replica(ID)), new Ed25519(), 50_000);
+        verifier = new Verifier(VerifierContext.of(cluster).withSelf(NodeId.replica(ID)), new Ed25519(), 50_000)
+                .withClientsInState(client -> List.of());
         copy(whole, trial);
         StartupRecovery.RecoveredStorage start = start(false);
         promised = start.recovered();

@@ -9,6 +9,7 @@ import io.pbft.crypto.PublicKey;
 import io.pbft.protocol.ClusterConfig;
 import io.pbft.protocol.ProtocolParameters;
 import io.pbft.replica.core.ExecutionParameters;
+import io.pbft.replica.core.GenesisRegistry;
 import io.pbft.replica.server.config.Greeting;
 import java.util.List;
 import java.util.stream.IntStream;
@@ -31,7 +32,8 @@ class GreetingAddressTest {
                         .toList(),
                 List.of(new ClusterConfig.ClientInfo(0, key(4))),
                 ProtocolParameters.DEFAULT);
-        Greeting greeting = Greeting.of(cluster, ExecutionParameters.of(0, 1, cluster.parameters()));
+        Greeting greeting =
+                Greeting.of(cluster, ExecutionParameters.of(0, 1, cluster.parameters()), GenesisRegistry.NONE);
         assertThat(greeting.encode().toUtf8()).contains("\nreplica.0=::1:7000\n");
     }
 }

@@ -5,6 +5,7 @@ import io.pbft.crypto.Digest;
 import io.pbft.crypto.Ed25519;
 import io.pbft.crypto.KeyFiles;
 import io.pbft.crypto.PublicKey;
+import io.pbft.protocol.Administrators;
 import io.pbft.protocol.ClusterConfig;
 import io.pbft.protocol.NodeId;
 import io.pbft.protocol.ProtocolParameters;
@@ -112,7 +113,8 @@ public final class TestCluster implements AutoCloseable {
                 Digest.of(Bytes.utf8("test cluster")),
                 replicas,
                 List.of(new ClusterConfig.ClientInfo(0, publicKey(NodeId.client(0)))),
-                PARAMETERS);
+                PARAMETERS,
+                new Administrators(1, List.of(publicKey(NodeId.client(1)))));
     }
 
     void start(int id) {

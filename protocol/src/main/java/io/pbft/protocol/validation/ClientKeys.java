@@ -4,8 +4,8 @@ import io.pbft.crypto.PublicKey;
 import java.util.List;
 
 /**
- * Looks up the public keys of clients. A client normally has one key, but its previous key may also be accepted while a
- * new configuration is rolled out to the replicas. Implementations are thread-safe, and results may change over time.
+ * Looks up the public keys of clients. A client normally has one key, but its previous key may also be accepted in a
+ * batch of protocol version 1. Implementations are thread-safe, and results may change over time.
  */
 @FunctionalInterface
 public interface ClientKeys {

@@ -24,7 +24,6 @@ import io.pbft.etcd.api.Lease.LeaseTimeToLiveResponse;
 import io.pbft.etcd.api.ResponseHeader;
 import io.pbft.etcd.api.Status;
 import io.pbft.etcd.api.Watch;
-import io.pbft.protocol.ConfigException;
 import java.time.Duration;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ScheduledExecutorService;
@@ -66,7 +65,6 @@ public final class ClusterEtcd implements Etcd, AutoCloseable {
      * @param config the cluster and the identity to use in it; this client must have unrestricted permissions
      * @param loop a single-threaded executor that runs the front end and completes its futures. It must keep running
      *     until {@link #close} has returned
-     * @throws ConfigException if the cluster has not activated protocol version 2
      */
     public static ClusterEtcd start(ClientConfig config, ScheduledExecutorService loop, Options options) {
         return start(config, loop, options, 0);
@@ -75,14 +73,6 @@ public final class ClusterEtcd implements Etcd, AutoCloseable {
     /** Starts a front end whose response headers have a member ID, or an ID derived from the client's if it is 0. */
     public static ClusterEtcd start(
             ClientConfig config, ScheduledExecutorService loop, Options options, long memberId) {
-        if (!config.cluster().administrators().exist()) {
-            // Release 0.1.0 rejects unknown services with a different result, so one request would split the replicas.
-            throw new ConfigException(
-                    "cluster.json",
-                    "administrators",
-                    "the etcd service needs protocol version 2. Upgrade all replicas, run 'pbft upgrade activate' and"
-                            + " 'pbft upgrade activate --service etcd=2', and use the updated cluster.json");
-        }
         Driver driver = new Driver(config, loop, options, memberId);
         driver.start();
         return new ClusterEtcd(driver);

@@ -13,8 +13,6 @@ import io.pbft.etcd.api.Kv.RangeRequest;
 import io.pbft.etcd.api.Watch;
 import io.pbft.etcd.api.Watch.WatchResponse;
 import io.pbft.etcd.store.EtcdMachine;
-import io.pbft.protocol.ClusterConfig;
-import io.pbft.protocol.ConfigException;
 import io.pbft.replica.Releases;
 import io.pbft.replica.kv.KvStateMachine;
 import io.pbft.replica.service.Services;
@@ -152,17 +150,6 @@ class ClusterEtcdTest {
         }
         await(CompletableFuture.runAsync(() -> {}, loop));
         assertThat(lost).isNotDone();
-    }
-
-    @Test
-    void clusterThatMayContainRelease010IsRejected() {
-        ClusterConfig now = cluster.config();
-        ClusterConfig first = new ClusterConfig(now.clusterId(), now.replicas(), now.clients(), now.parameters());
-        ClientConfig config = ClientConfig.of(
-                first, 0, cluster.directory().resolve("client-0").resolve("key.pem"));
-        assertThatThrownBy(() -> frontEnd(config))
-                .isInstanceOf(ConfigException.class)
-                .hasMessageContaining("protocol version 2");
     }
 
     private static class Responses implements Watch.Listener {

@@ -6,7 +6,7 @@ package io.pbft.client.admin.internal;
  */
 public enum ErrorAdvice {
     NO_REPLY(". Check whether the change was applied"),
-    UPGRADE_UNFINISHED(". Finish the upgrade with: pbft upgrade activate"),
+    UPGRADE_UNFINISHED(". Stop all replicas, and run: pbft upgrade activate"),
     CONCURRENT_CHANGE(". Review the configuration and retry"),
     MISSING_SIGNATURES(". Connect with the key of each administrator who signs"),
     UNKNOWN_CLIENT(". Check the list of clients"),

@@ -13,7 +13,8 @@ import java.util.ArrayList;
 import java.util.List;
 
 /**
- * Changes the {@link ExecutionParameters} while all replicas are stopped. The new values apply after a sequence number
+ * Changes the {@link ExecutionParameters} while all replicas are stopped, which the migration from protocol version 1 does to
+ * activate the registry. The new values apply after a sequence number
  * that is the same for all replicas and that none can have reached. A replica that re-executes operations or catches up
  * therefore uses the same values as its peers did.
  */
@@ -59,7 +60,7 @@ public final class ExecutionParametersChange {
         this.cluster = cluster;
         for (ReplicaFolder folder : folders) {
             List<ExecutionParameters> parameterHistory = Files.exists(folder.terms())
-                    ? ExecutionParametersFile.read(folder.terms())
+                    ? RegistryMigration.withoutPreparation(ExecutionParametersFile.read(folder.terms()))
                     : List.of(deriveParameters(0, cluster));
             directories.add(new DirectoryState(folder, parameterHistory, highestReachableSeq(folder)));
         }

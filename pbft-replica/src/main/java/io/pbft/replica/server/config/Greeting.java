@@ -3,7 +3,6 @@ package io.pbft.replica.server.config;
 import io.pbft.crypto.Bytes;
 import io.pbft.crypto.Digest;
 import io.pbft.protocol.ClusterConfig;
-import io.pbft.protocol.ClusterConfig.ClientInfo;
 import io.pbft.protocol.ClusterConfig.ReplicaInfo;
 import io.pbft.protocol.ProtocolParameters;
 import io.pbft.protocol.wire.WireWriter;
@@ -28,19 +27,16 @@ import java.util.TreeSet;
  * parameters.window=256
  * terms=after=0 clients=3 ...    the current execution parameters; see {@link ExecutionParametersFile}
  * era=2                          the current era; omitted in era 0
- * founders=5f0c...               a digest of the initial clients and administrators, if the replicated state
- *                                defines them; sent only in era 0, because later members do not know them
- * prepared=5f0c...               the same digest for a version 1 cluster that is prepared for activation
+ * founders=5f0c...               a digest of the initial clients and administrators;
+ *                                sent only in era 0, because later members do not know them
+ * prepared=5f0c...               the same digest if the registry was activated online; see {@link RegistryMigration}
  * service=bank 1 2               the service and the versions in this build; see {@link ServiceIdentity}
  * jars=bank 5f0c... 1 2          the services that were loaded from jars; see {@link ServiceBuild}
  * pinned=bank,shop               the services that have pinned jars, and so no longer need those in "jars"
  * reads=monotonic                tells clients that no read returns an earlier state than this process has reached
- * clients=3                      the number of known clients
- * clients.digests=5f0c...,...    digests of the first 3 clients, the first 2, and so on, up to {@value #CLIENT_DIGESTS_MAX}
  * </pre>
  */
 public final class Greeting {
-    private static final int CLIENT_DIGESTS_MAX = 64;
     private static final int DIGEST_CHARS = 16;
     private static final String EXECUTION_PARAMETERS_KEY = "terms";
     private static final String GENESIS_REGISTRY_KEY = "founders";
@@ -58,20 +54,12 @@ public final class Greeting {
 
     private final Map<String, String> values;
 
-    /** Element i is the digest of the first i clients. Empty in a peer's greeting. */
-    private final List<String> clientDigests;
-
-    private Greeting(Map<String, String> values, List<String> clientDigests) {
+    private Greeting(Map<String, String> values) {
         this.values = values;
-        this.clientDigests = clientDigests;
     }
 
     /** Creates the greeting of this replica. */
-    public static Greeting of(ClusterConfig cluster, ExecutionParameters now) {
-        return of(cluster, now, GenesisRegistry.NONE);
-    }
-
-    static Greeting of(ClusterConfig cluster, ExecutionParameters now, GenesisRegistry founders) {
+    public static Greeting of(ClusterConfig cluster, ExecutionParameters now, GenesisRegistry founders) {
         Map<String, String> values = new TreeMap<>();
         for (ReplicaInfo replica : cluster.replicas()) {
             // Replicas of every version compare this text, so an IPv6 address has no brackets here.
@@ -86,26 +74,14 @@ public final class Greeting {
         values.put(EXECUTION_PARAMETERS_KEY, ExecutionParametersFile.formatLine(now));
         if (cluster.era().number() > 0) {
             values.put(ERA_KEY, Long.toString(cluster.era().number()));
-        } else if (founders.hasAdministrators()) {
+        } else {
             values.put(
                     founders.activeAfterSeq() == GenesisRegistry.NOT_ACTIVATED
                             ? PREPARED_REGISTRY_KEY
                             : GENESIS_REGISTRY_KEY,
                     digest(founders));
         }
-        if (cluster.administrators().exist()) {
-            // The replicated state defines the clients, so the list in the file is irrelevant.
-            return new Greeting(values, List.of());
-        }
-        List<String> digests = clientDigests(cluster.clients());
-        int clients = cluster.clients().size();
-        List<String> last = new ArrayList<>();
-        for (int size = clients; size >= 0 && last.size() < CLIENT_DIGESTS_MAX; size--) {
-            last.add(digests.get(size));
-        }
-        values.put("clients", Integer.toString(clients));
-        values.put("clients.digests", String.join(",", last));
-        return new Greeting(values, digests);
+        return new Greeting(values);
     }
 
     /** Returns a copy that also names the service. */
@@ -114,7 +90,7 @@ public final class Greeting {
         if (!service.name().isEmpty()) {
             more.put(SERVICE_KEY, service.text());
         }
-        return new Greeting(more, clientDigests);
+        return new Greeting(more);
     }
 
     /** Returns a copy that also names the service jars. */
@@ -123,7 +99,7 @@ public final class Greeting {
         if (!builds.isEmpty()) {
             more.put(JARS_KEY, ServiceBuild.format(builds));
         }
-        return new Greeting(more, clientDigests);
+        return new Greeting(more);
     }
 
     Greeting withPinnedServices(Set<String> names) {
@@ -131,7 +107,7 @@ public final class Greeting {
         if (!names.isEmpty()) {
             more.put(PINNED_KEY, String.join(",", new TreeSet<>(names)));
         }
-        return new Greeting(more, clientDigests);
+        return new Greeting(more);
     }
 
     Set<String> pinnedServices() {
@@ -165,17 +141,6 @@ public final class Greeting {
         }
     }
 
-    private static List<String> clientDigests(List<ClientInfo> clients) {
-        List<String> digests = new ArrayList<>(clients.size() + 1);
-        Digest digest = Digest.ZERO;
-        digests.add(digest.toHex().substring(0, DIGEST_CHARS));
-        for (ClientInfo client : clients) {
-            digest = Digest.of(digest.toBytes().concat(client.publicKey().encoded()));
-            digests.add(digest.toHex().substring(0, DIGEST_CHARS));
-        }
-        return digests;
-    }
-
     public Bytes encode() {
         StringBuilder text = new StringBuilder();
         values.forEach(
@@ -192,35 +157,7 @@ public final class Greeting {
                 values.put(line.substring(0, end), line.substring(end + 1));
             }
         }
-        return new Greeting(values, List.of());
-    }
-
-    /** Returns whether the greeting lists clients. */
-    boolean listsClients() {
-        return values.containsKey("clients") && values.containsKey("clients.digests");
-    }
-
-    /** Returns the number of leading clients that have the same keys as in {@code local}, or -1 if keys differ. */
-    private int matchingClientCount(Greeting local) {
-        int theirs = clientCount();
-        int common = Math.min(theirs, local.clientCount());
-        String[] digests = values.getOrDefault("clients.digests", "").split(",");
-        int index = theirs - common;
-        boolean same = index < digests.length && digests[index].equals(local.clientDigests.get(common));
-        return same ? common : -1;
-    }
-
-    /** Returns whether both greetings have the same clients. */
-    boolean hasSameClients(Greeting local) {
-        return clientCount() == local.clientCount() && matchingClientCount(local) == clientCount();
-    }
-
-    private int clientCount() {
-        try {
-            return Math.max(0, Integer.parseInt(values.getOrDefault("clients", "0")));
-        } catch (NumberFormatException e) {
-            return 0;
-        }
+        return new Greeting(values);
     }
 
     /**
@@ -245,17 +182,14 @@ public final class Greeting {
             return conflictReason("the two replicas were prepared with different clients or administrators");
         }
         if (prepared != null || preparedHere != null) {
-            // A prepared replica behaves like any other until activation, and then follows the replicated state.
-            return Optional.empty();
+            // The state has the activation point, so a replica that has lost its disk need not know of the preparation.
+            return isMigratedOffline() || local.isMigratedOffline()
+                    ? conflictReason("one replica was migrated with pbft upgrade activate, and the other was not")
+                    : Optional.empty();
         }
         String theirs = values.get(GENESIS_REGISTRY_KEY);
         String ours = local.values.get(GENESIS_REGISTRY_KEY);
-        if ((theirs == null) != (ours == null)) {
-            return conflictReason((theirs == null ? "here" : "there") + " the cluster has administrators, "
-                    + (theirs == null ? "there" : "here") + " it has none: pbft upgrade activate was not run on all"
-                    + " machines");
-        }
-        if (theirs != null && !theirs.equals(ours)) {
+        if (!Objects.equals(theirs, ours)) {
             return conflictReason("the two replicas have different initial clients or administrators");
         }
         // Parameters that apply from 0 match any starting point, because a replica that lost its disk reports 0.
@@ -267,24 +201,12 @@ public final class Greeting {
         }
         return conflictReason("operations are executed under " + ExecutionParametersFile.formatLine(remoteValue.get())
                 + " there, and under "
-                + ExecutionParametersFile.formatLine(localValue.get()) + " here"
-                + (sameStart && remoteValue.get().clients() != localValue.get().clients()
-                        ? ""
-                        : ": pbft params set was not run on all machines"));
+                + ExecutionParametersFile.formatLine(localValue.get()) + " here");
     }
 
-    /**
-     * Returns whether the only difference is the number of clients that share the result cache. This happens if {@code
-     * cluster.json} changed while replicas were first started with this version. It matters only if the cache is full.
-     */
-    boolean differsOnlyInClientCount(Greeting local) {
-        return !values.containsKey(GENESIS_REGISTRY_KEY)
-                && !local.values.containsKey(GENESIS_REGISTRY_KEY)
-                && parametersWithoutClientCount(values).equals(parametersWithoutClientCount(local.values));
-    }
-
-    private static String parametersWithoutClientCount(Map<String, String> values) {
-        return values.getOrDefault(EXECUTION_PARAMETERS_KEY, "").replaceFirst(" clients=[0-9]+", "");
+    private boolean isMigratedOffline() {
+        return values.containsKey(GENESIS_REGISTRY_KEY)
+                && executionParameters().filter(terms -> terms.afterSeq() > 0).isPresent();
     }
 
     /** Configurations of different eras are not comparable, because one replica has yet to reach an era boundary. */
@@ -328,8 +250,7 @@ public final class Greeting {
         }
         local.values.forEach((name, localValue) -> {
             String remoteValue = values.getOrDefault(name, name.equals(LEDGER_KEY) ? "0" : null);
-            boolean isLeft = !name.startsWith("clients")
-                    && !name.equals(EXECUTION_PARAMETERS_KEY)
+            boolean isLeft = !name.equals(EXECUTION_PARAMETERS_KEY)
                     && !name.equals(GENESIS_REGISTRY_KEY)
                     && !name.equals(PREPARED_REGISTRY_KEY)
                     && !name.equals(JARS_KEY)
@@ -346,15 +267,6 @@ public final class Greeting {
                     + ServiceBuild.describe(local.jars().orElse(List.of())));
         } else if (!service().equals(local.service()) && !service().conflictsWith(local.service())) {
             differences.add(SERVICE_DIFFERENCE_PREFIX + service() + ", this replica " + local.service());
-        }
-        if (!listsClients() || !local.listsClients()) {
-            return differences;
-        }
-        int same = matchingClientCount(local);
-        if (same < 0) {
-            differences.add("some clients have a different key there");
-        } else if (clientCount() != local.clientCount()) {
-            differences.add("it knows " + clientCount() + " clients, this replica " + local.clientCount());
         }
         return differences;
     }

@@ -1,10 +1,7 @@
 package io.pbft.replica.server.config;
 
 import io.pbft.crypto.Bytes;
-import io.pbft.crypto.PublicKey;
 import io.pbft.protocol.ClusterConfig;
-import io.pbft.protocol.ClusterConfig.ClientInfo;
-import io.pbft.protocol.validation.ClientKeys;
 import io.pbft.replica.core.ExecutionParameters;
 import java.util.ArrayList;
 import java.util.Collections;
@@ -13,70 +10,30 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
 import java.util.TreeMap;
-import java.util.concurrent.TimeUnit;
-import java.util.function.LongSupplier;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/**
- * Tracks the configurations that peers report in their {@link Greeting}, and decides from them which clients to accept.
- *
- * <p>Operators update {@code cluster.json} one replica at a time, so peers may not yet know a client that is new here.
- * Its requests would then be rejected by the primary, or its batches by the backups, and the resulting timeouts would
- * cause view changes. This replica therefore serves the previous clients with their previous keys until all peers
- * report the same clients. For the first {@link #GREETING_TIMEOUT_MILLIS} after a start it waits for every peer, and afterwards
- * only for those that have sent a greeting. A faulty peer can block the change, which is visible in the log, but cannot
- * harm existing clients. Ordered and forwarded requests are verified with either key, because replicas do not switch at
- * the same moment.
- *
- * <p>Thread-safe.
- */
+/** Tracks the configurations that peers report in their {@link Greeting}. Thread-safe. */
 public final class PeerConfigTracker {
     private static final Logger LOG = LoggerFactory.getLogger(PeerConfigTracker.class);
 
-    /** How long after its start a replica waits for peers that have not sent a greeting. */
-    static final long GREETING_TIMEOUT_MILLIS = 10_000;
-
     private final int self;
     private final ClusterConfig cluster;
-    private final StoredConfiguration storedConfig;
     private volatile Greeting localGreeting;
-    private final LongSupplier nanoTime;
-    private final long startedNanos;
     private final Map<Integer, Greeting> peerGreetings = new TreeMap<>();
 
     /** The configuration differences by peer. Cached, because the status reads them several times per second. */
     private volatile Map<Integer, List<String>> differences = Map.of();
 
-    private volatile boolean clientsConfirmed;
-
-    /**
-     * @param jars the services that the replica has loaded from jars
-     * @param nanoTime the source of monotonic nanoseconds
-     */
+    /** @param jars the services that the replica has loaded from jars */
     public PeerConfigTracker(
-            int self,
-            ClusterConfig cluster,
-            StoredConfiguration storedConfig,
-            List<ServiceBuild> jars,
-            LongSupplier nanoTime) {
+            int self, ClusterConfig cluster, StoredConfiguration storedConfig, List<ServiceBuild> jars) {
         this.self = self;
         this.cluster = cluster;
-        this.storedConfig = storedConfig;
-        this.localGreeting = Greeting.of(
-                        cluster, activeParameters(storedConfig.parameterHistory()), storedConfig.genesisRegistry())
+        List<ExecutionParameters> history = RegistryMigration.withoutPreparation(storedConfig.parameterHistory());
+        this.localGreeting = Greeting.of(cluster, history.get(history.size() - 1), storedConfig.genesisRegistry())
                 .withService(storedConfig.service())
                 .withJars(jars);
-        this.nanoTime = nanoTime;
-        this.startedNanos = nanoTime.getAsLong();
-        this.clientsConfirmed =
-                cluster.administrators().exist() || cluster.clients().equals(storedConfig.confirmedClients());
-    }
-
-    /** Returns the active execution parameters, skipping those that await activation. */
-    private static ExecutionParameters activeParameters(List<ExecutionParameters> parameterHistory) {
-        return parameterHistory.get(
-                parameterHistory.size() - (ProtocolUpgradeWatcher.isActivationPending(parameterHistory) ? 2 : 1));
     }
 
     /** Adds the services that have pinned jars in the recovered state to the greeting. Call it before peers connect. */
@@ -113,7 +70,6 @@ public final class PeerConfigTracker {
                     replica,
                     String.join("; ", now));
         }
-        confirmClientsIfPeersAgree();
     }
 
     /** Returns the differences for each peer that has a different configuration. */
@@ -130,7 +86,7 @@ public final class PeerConfigTracker {
         String reason = "";
         for (Map.Entry<Integer, Greeting> each : peerGreetings.entrySet()) {
             Optional<String> found = each.getValue().conflictReason(localGreeting);
-            if (found.isPresent() && !each.getValue().differsOnlyInClientCount(localGreeting)) {
+            if (found.isPresent()) {
                 others.add(each.getKey());
                 reason = found.get();
             }
@@ -138,63 +94,5 @@ public final class PeerConfigTracker {
         return others.size() > cluster.quorum().faulty()
                 ? Optional.of("replicas " + others + " are configured differently from this one: " + reason)
                 : Optional.empty();
-    }
-
-    private boolean areClientsConfirmed() {
-        if (!clientsConfirmed) {
-            confirmClientsIfPeersAgree();
-        }
-        return clientsConfirmed;
-    }
-
-    private synchronized void confirmClientsIfPeersAgree() {
-        long sinceStart = TimeUnit.NANOSECONDS.toMillis(nanoTime.getAsLong() - startedNanos);
-        boolean complete =
-                peerGreetings.size() >= cluster.replicas().size() - 1 || sinceStart >= GREETING_TIMEOUT_MILLIS;
-        if (clientsConfirmed || !complete || peerGreetings.isEmpty()) {
-            return;
-        }
-        for (Greeting peerGreeting : peerGreetings.values()) {
-            // If a peer's build does not report its clients, trust that the operator has updated it.
-            if (peerGreeting.listsClients() && !peerGreeting.hasSameClients(localGreeting)) {
-                return;
-            }
-        }
-        storedConfig.confirmClients();
-        clientsConfirmed = true;
-        LOG.info(
-                "replica {}: all replicas know the {} clients of its cluster.json",
-                self,
-                cluster.clients().size());
-    }
-
-    /** Returns the keys that are accepted on requests from clients. */
-    public ClientKeys keysForNewRequests() {
-        ClientKeys now = ClientKeys.fromList(keys(cluster.clients()));
-        ClientKeys before = ClientKeys.fromList(keys(storedConfig.confirmedClients()));
-        return client -> (areClientsConfirmed() ? now : before).of(client);
-    }
-
-    /** Returns the keys that are accepted on ordered requests: both the current and the previous ones. */
-    public ClientKeys keysForOrderedRequests() {
-        List<PublicKey> now = keys(cluster.clients());
-        List<PublicKey> before = keys(storedConfig.confirmedClients());
-        ClientKeys inFile = ClientKeys.fromList(now);
-        if (now.equals(before)) {
-            return inFile;
-        }
-        ClientKeys known = ClientKeys.fromList(before);
-        return client -> {
-            List<PublicKey> first = inFile.of(client);
-            List<PublicKey> second = known.of(client);
-            if (first.isEmpty() || first.equals(second)) {
-                return second;
-            }
-            return second.isEmpty() ? first : List.of(first.get(0), second.get(0));
-        };
-    }
-
-    private static List<PublicKey> keys(List<ClientInfo> clients) {
-        return clients.stream().map(ClientInfo::publicKey).toList();
     }
 }

@@ -1,12 +1,12 @@
 package io.pbft.replica.server.config;
 
-import io.pbft.checkpoint.journal.SegmentJournal;
 import io.pbft.crypto.Ed25519;
 import io.pbft.protocol.ClusterConfig;
 import io.pbft.protocol.ClusterConfig.ClientInfo;
 import io.pbft.protocol.ClusterConfig.ReplicaInfo;
 import io.pbft.protocol.ConfigException;
 import io.pbft.protocol.ProtocolParameters;
+import io.pbft.protocol.validation.ClientKeys;
 import io.pbft.replica.core.ExecutionParameters;
 import io.pbft.replica.core.GenesisRegistry;
 import io.pbft.replica.server.ReplicaFolder;
@@ -18,6 +18,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.Optional;
+import java.util.stream.Stream;
 
 /**
  * Stores the configuration that a replica has run with, and rejects incompatible changes to {@code cluster.json} before
@@ -26,8 +27,8 @@ import java.util.Optional;
  *
  * <pre>
  * terms               the execution parameters; see {@link ExecutionParametersFile}
- * cluster.last.json   the last cluster.json that all replicas were known to have
- * cluster.first.json  the initial configuration, if the replicated state defines the clients. Every replica
+ * cluster.last.json   the last cluster.json that the replica ran with, except that its clients never change
+ * cluster.first.json  the initial configuration. Every replica
  *                     starts from these clients, even if they have changed before its first start
  * </pre>
  *
@@ -44,12 +45,14 @@ public final class StoredConfiguration {
 
     private final ReplicaFolder directory;
     private final ClusterConfig cluster;
-    private final List<ClientInfo> confirmedClients;
+
+    /** The clients of {@code cluster.last.json}. After a migration, they are the last that all replicas were known to have. */
+    private final List<ClientInfo> earlierClients;
+
     private final List<ExecutionParameters> parameterHistory;
     private Optional<String> ignoredEditWarning = Optional.empty();
 
-    /** The initial configuration, if it is stored. */
-    private final Optional<ClusterConfig> initialConfig;
+    private final ClusterConfig initialConfig;
 
     /** The path of the stored configuration, for error messages. */
     private final Path storedConfigPath;
@@ -75,7 +78,8 @@ public final class StoredConfiguration {
         ClusterConfig before = first ? cluster : ClusterConfig.read(directory.lastCluster(), new Ed25519());
         requireSameCluster(before);
         if (!cluster.charter().exists()) {
-            requireSameAdministrators(first, found);
+            requireSameAdministrators(
+                    found.orElse(before), found.isPresent() ? directory.firstCluster() : directory.lastCluster());
         }
         requireMatchingGenesis(found);
         boolean newEra = before.era().number() != cluster.era().number();
@@ -85,13 +89,6 @@ public final class StoredConfiguration {
         requireSameReplicas(eraStartConfig);
         requireSameParameter(
                 "checkpointInterval", eraStartConfig.parameters().checkpointInterval(), cluster.parameters());
-        // Without administrators, the clients and execution parameters change in local files, which no replay can know.
-        if (cluster.parameters().hasLedger() && !cluster.administrators().exist()) {
-            throw changedFieldException(
-                    "parameters.ledger",
-                    "a ledger needs a cluster with administrators. Remove the field and run pbft upgrade activate."
-                            + " Then enable the ledger with: pbft params set --dir D ledger=1");
-        }
         if (eraStartConfig.parameters().ledger() != cluster.parameters().ledger()) {
             throw changedFieldException(
                     "parameters.ledger",
@@ -101,10 +98,7 @@ public final class StoredConfiguration {
         requireSamePreferredPrimary(eraStartConfig.parameters().preferredPrimary());
         // The end of an era is computed from the window, so replicas must never disagree on it, not even during a
         // rolling restart.
-        if (cluster.administrators().exist()
-                || cluster.parameters().window() < eraStartConfig.parameters().window()) {
-            requireSameParameter("window", eraStartConfig.parameters().window(), cluster.parameters());
-        }
+        requireSameParameter("window", eraStartConfig.parameters().window(), cluster.parameters());
         // Operations before the start of an era are never re-executed, so earlier parameters can be dropped.
         List<ExecutionParameters> initialParameters =
                 List.of(ExecutionParametersChange.deriveParameters(0, eraStartConfig));
@@ -112,16 +106,15 @@ public final class StoredConfiguration {
                 || (newEra && !ExecutionParametersFile.read(directory.terms()).equals(initialParameters))) {
             ExecutionParametersFile.write(directory.terms(), initialParameters);
         }
-        if (cluster.administrators().exist() && found.isEmpty()) {
+        if (found.isEmpty()) {
             directory.keepFirstCluster(cluster);
         }
-        this.initialConfig = found.isPresent() ? found : readInitialConfig();
+        this.initialConfig = found.or(this::readInitialConfig).orElseThrow();
         this.parameterHistory = ExecutionParametersFile.read(directory.terms());
         requireSameExecutionParameters(parameterHistory.get(parameterHistory.size() - 1));
-        requireCompleteUpgrade();
-        this.confirmedClients = before.clients();
+        this.earlierClients = before.clients();
         if (!continuesPreviousEra) {
-            storeWithClients(confirmedClients);
+            storeWithClients(earlierClients);
         }
     }
 
@@ -172,38 +165,19 @@ public final class StoredConfiguration {
         }
     }
 
-    /**
-     * Journaled batches include client keys only if the cluster has administrators. A journal would therefore appear
-     * corrupt if administrators were added or removed in the file.
-     */
-    private void requireSameAdministrators(boolean first, Optional<ClusterConfig> originalConfig) {
+    /** The number of required signatures is part of the initial state, so it must be the same on all replicas. */
+    private void requireSameAdministrators(ClusterConfig stored, Path storedFile) {
         int found = cluster.administrators().needed();
-        Path storedFile = originalConfig.isPresent() ? directory.firstCluster() : directory.lastCluster();
-        boolean isStored = originalConfig.isPresent() || !first;
-        int known = isStored
-                ? originalConfig
-                        .orElseGet(() -> ClusterConfig.read(storedFile, new Ed25519()))
-                        .administrators()
-                        .needed()
-                : 0;
-        // Version 1 stored no configuration, so its journal is the only sign that it ran.
-        boolean ran =
-                isStored || (!DirectoryMarkers.hasNeverStarted(directory) && SegmentJournal.exists(directory.path()));
-        if (!ran || found == known) {
+        int known = stored.administrators().needed();
+        if (found == known) {
             return;
-        }
-        if (known == 0) {
-            throw changedFieldException(
-                    "administrators",
-                    "they were added, and this replica has run in a cluster without any. Stop all replicas, and then,"
-                            + " on each machine: pbft upgrade activate --dir D. Alternatively, remove"
-                            + " the field from cluster.json. " + NO_REJOIN_ADVICE);
         }
         throw changedFieldException(
                 "administrators",
                 (found == 0 ? "they were removed" : "found \"needed\": " + found)
                         + ", and this replica's cluster was created with \"needed\": " + known
                         + ", which cannot change. Restore the previous value from " + storedFile + ". "
+                        + (found == 0 ? "If 'pbft upgrade activate' was interrupted, run it again. " : "")
                         + NO_REJOIN_ADVICE
                         + (DirectoryMarkers.hasNeverStarted(directory)
                                 ? ". If no replica of this cluster has ever run, delete that file in"
@@ -213,7 +187,7 @@ public final class StoredConfiguration {
 
     /** Checks that the initial configuration belongs to this cluster and that its keys were not edited by hand. */
     private void requireMatchingGenesis(Optional<ClusterConfig> originalConfig) {
-        if (!cluster.administrators().exist() || originalConfig.isEmpty()) {
+        if (originalConfig.isEmpty()) {
             return;
         }
         ClusterConfig first = originalConfig.get();
@@ -253,20 +227,6 @@ public final class StoredConfiguration {
                 : Optional.of("administrators.publicKeys");
     }
 
-    private void requireCompleteUpgrade() {
-        boolean counted = parameterHistory.get(0).clients() > 0;
-        if (!cluster.administrators().exist()
-                && counted
-                && !ProtocolUpgradeWatcher.isActivationPending(parameterHistory)
-                && parameterHistory.get(parameterHistory.size() - 1).clients() == 0) {
-            throw changedFieldException(
-                    "administrators",
-                    "they are missing, and " + directory.terms() + " requires them, so pbft upgrade"
-                            + " activate was interrupted. Run it again, or copy cluster.json from a"
-                            + " machine where it completed");
-        }
-    }
-
     private void requireSameExecutionParameters(ExecutionParameters now) {
         ProtocolParameters found = cluster.parameters();
         requireExecutionParameter("clockSkewMillis", now.clockSkewMillis(), found.clockSkewMillis());
@@ -290,7 +250,7 @@ public final class StoredConfiguration {
     /** The next plan would carry an edited value to replicas that may be unable to decode it. */
     private void requireSamePreferredPrimary(int agreed) {
         int found = cluster.parameters().preferredPrimary();
-        if (cluster.administrators().exist() && found != agreed) {
+        if (found != agreed) {
             throw changedFieldException(
                     "parameters.preferredPrimary",
                     "found " + found + ", but this replica has run with " + agreed + ". " + restoreAdvice());
@@ -308,11 +268,8 @@ public final class StoredConfiguration {
     }
 
     private String restoreAdvice() {
-        return "Restore the previous value from " + storedConfigPath + "."
-                + (cluster.administrators().exist()
-                        ? " To change replicas, their keys or these parameters on the running cluster,"
-                                + " use pbft member, pbft key or pbft params"
-                        : "");
+        return "Restore the previous value from " + storedConfigPath + ". To change replicas, their keys or these"
+                + " parameters on the running cluster, use pbft member, pbft key or pbft params";
     }
 
     private static ConfigException changedFieldException(String field, String problem) {
@@ -326,20 +283,26 @@ public final class StoredConfiguration {
 
     /** Returns the initial clients and administrators. */
     public GenesisRegistry genesisRegistry() {
-        if (!cluster.administrators().exist()) {
-            return GenesisRegistry.NONE;
-        }
-        GenesisRegistry founders = GenesisRegistry.of(initialConfig.orElseThrow());
+        GenesisRegistry founders = GenesisRegistry.of(initialConfig);
         // The client count is 0 in the parameters from the point at which the replicated state defines the clients.
         return parameterHistory.stream()
                 .filter(each -> each.clients() == 0)
                 .findFirst()
                 .map(each -> founders.activatedAfter(each.afterSeq()))
-                .orElseThrow(() -> changedFieldException(
-                        "administrators",
-                        "this replica has run in a cluster without any, and " + directory.terms()
-                                + " does not record when they become active. Stop the replica, then"
-                                + " run: pbft upgrade activate --dir D"));
+                .orElseThrow();
+    }
+
+    /**
+     * Returns the keys for the batches from before the registry's activation. If the cluster stopped during a change of its
+     * clients, such a batch can be signed with either key, and a replica that lags must still accept it from its peers.
+     */
+    public ClientKeys preActivationKeys() {
+        ClientKeys registered = genesisRegistry().preActivationKeys();
+        ClientKeys earlier = ClientKeys.fromList(
+                earlierClients.stream().map(ClientInfo::publicKey).toList());
+        return client -> Stream.concat(registered.of(client).stream(), earlier.of(client).stream())
+                .distinct()
+                .toList();
     }
 
     /** Returns the service that the replica runs. */
@@ -350,15 +313,5 @@ public final class StoredConfiguration {
     /** Describes a manual edit of {@code cluster.json} that has no effect, if there is one. */
     public Optional<String> ignoredEditWarning() {
         return ignoredEditWarning;
-    }
-
-    /** Returns the last client list that all replicas were known to have. */
-    List<ClientInfo> confirmedClients() {
-        return confirmedClients;
-    }
-
-    /** Records that all replicas have the clients of this replica's {@code cluster.json}. */
-    void confirmClients() {
-        storeWithClients(cluster.clients());
     }
 }

@@ -109,12 +109,9 @@ public final class ReplicaIdentity {
     public static TransportConfig transportConfig(
             ClusterConfig cluster, NodeId self, ReplicaFolder folder, Bytes privateKey, ServerOptions options) {
         InetSocketAddress ownAddress = address(cluster, self.index(), folder);
+        // No client is accepted until the state has been read.
         Map<NodeId, PublicKey> keys = TransportConfig.keys(cluster);
         keys.putIfAbsent(self, publicKey(privateKey));
-        // If the replicated state defines the clients, none is accepted until the state has been read.
-        if (!cluster.administrators().exist()) {
-            cluster.clients().forEach(client -> keys.put(NodeId.client(client.id()), client.publicKey()));
-        }
         InetSocketAddress listen = options.listen()
                 .map(chosen -> chosen.isUnresolved()
                         ? new InetSocketAddress(chosen.getHostString(), chosen.getPort())

@@ -11,7 +11,6 @@ import io.pbft.protocol.service.JarVersion;
 import io.pbft.protocol.validation.VerifierContext;
 import io.pbft.replica.StateMachine;
 import io.pbft.replica.core.Config;
-import io.pbft.replica.core.GenesisRegistry;
 import io.pbft.replica.core.Recovered;
 import io.pbft.replica.core.replicated.StoredSettings;
 import io.pbft.replica.server.ReplicaFolder;
@@ -65,7 +64,7 @@ final class EraConfiguration {
             editGuard.recordStart();
         }
         storedConfig.ignoredEditWarning().ifPresent(warning -> LOG.warn("replica {}: cluster.json: {}", id, warning));
-        this.peerConfigs = new PeerConfigTracker(id, cluster, storedConfig, services.builds(), System::nanoTime);
+        this.peerConfigs = new PeerConfigTracker(id, cluster, storedConfig, services.builds());
     }
 
     /** Returns the tracker that compares this configuration with those of the peers. */
@@ -96,17 +95,13 @@ final class EraConfiguration {
                 eras.recentProofs(cluster.era().number()));
     }
 
-    /** @param served supplies the current client keys, if the replicated state defines them */
+    /** @param served supplies the current client keys */
     Verifier createVerifier(Ed25519 scheme, Supplier<Map<Integer, PublicKey>> served) {
         VerifierContext context = VerifierContext.of(cluster).withSelf(NodeId.replica(id));
         Verifier verifier = new Verifier(context, scheme, VERIFIER_CACHE_ENTRIES);
-        GenesisRegistry founders = storedConfig.genesisRegistry();
-        if (!founders.hasAdministrators()) {
-            return verifier.withClients(peerConfigs.keysForNewRequests(), peerConfigs.keysForOrderedRequests());
-        }
-        return founders.activeAfterSeq() == 0
+        return storedConfig.genesisRegistry().activeAfterSeq() == 0
                 ? verifier.withClientsInState(client -> keysOf(client, served.get()))
-                : verifier.withClientsInState(client -> keysOf(client, served.get()), founders.preActivationKeys());
+                : verifier.withClientsInState(client -> keysOf(client, served.get()), storedConfig.preActivationKeys());
     }
 
     private static List<PublicKey> keysOf(int client, Map<Integer, PublicKey> served) {

@@ -93,11 +93,9 @@ final class MissedEraFinder implements AutoCloseable {
     }
 
     void start(Transport transport, Bytes greeting) {
-        if (cluster.administrators().exist()) {
-            Thread thread = DaemonThreads.create("pbft-" + id + "-discovery", () -> runChecks(transport, greeting));
-            stopAction = thread::interrupt;
-            thread.start();
-        }
+        Thread thread = DaemonThreads.create("pbft-" + id + "-discovery", () -> runChecks(transport, greeting));
+        stopAction = thread::interrupt;
+        thread.start();
     }
 
     private void runChecks(Transport transport, Bytes greeting) {

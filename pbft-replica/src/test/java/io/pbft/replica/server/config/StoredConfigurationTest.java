@@ -33,12 +33,12 @@ import org.junit.jupiter.api.io.TempDir;
 class StoredConfigurationTest {
     private static final Digest CLUSTER = Digest.of(Bytes.utf8("kept"));
     private static final ClusterConfig CONFIG = config(4, 2, 0, ProtocolParameters.DEFAULT);
+    private static final ClusterConfig VERSION_1 = CONFIG.with(Administrators.NONE);
 
     @TempDir
     Path directory;
 
     private ReplicaFolder folder;
-    private long nanos;
 
     @BeforeEach
     void makeFolder() {
@@ -55,7 +55,7 @@ class StoredConfigurationTest {
         for (int id = 0; id < clients; id++) {
             known.add(new ClientInfo(id, TestCluster.publicKey(NodeId.client(id))));
         }
-        return new ClusterConfig(CLUSTER, infos, known, parameters);
+        return administered(new ClusterConfig(CLUSTER, infos, known, parameters), 1);
     }
 
     private static ProtocolParameters parameters(int interval, int window, int requestTimeout, int sessionWindow) {
@@ -81,10 +81,8 @@ class StoredConfigurationTest {
     @Test
     void executionParametersSurviveACompatibleEdit() {
         new StoredConfiguration(folder, CONFIG);
-        // Clients and timeouts may change, but the result cache is still shared by the old client count.
-        StoredConfiguration next = new StoredConfiguration(folder, config(4, 5, 0, parameters(64, 512, 2_000, 4_096)));
-        assertThat(next.parameterHistory()).containsExactly(ExecutionParameters.of(0, 2, ProtocolParameters.DEFAULT));
-        assertThat(next.confirmedClients()).isEqualTo(CONFIG.clients());
+        StoredConfiguration next = new StoredConfiguration(folder, config(4, 2, 0, parameters(64, 256, 2_000, 4_096)));
+        assertThat(next.parameterHistory()).containsExactly(ExecutionParameters.of(0, 0, ProtocolParameters.DEFAULT));
     }
 
     @Test
@@ -128,39 +126,38 @@ class StoredConfigurationTest {
     }
 
     @Test
-    void administratorsCannotBeAddedOrRemovedByEditing() throws Exception {
+    void administratorsCannotBeRemovedByEditing() throws Exception {
         new StoredConfiguration(folder, CONFIG);
         refused(
-                administered(CONFIG, 1),
-                "administrators",
-                "added",
-                "pbft upgrade activate",
-                "remove the field",
-                "Do not start it with --rejoin");
-        new StoredConfiguration(folder, CONFIG);
-
-        folder = new ReplicaFolder(Files.createDirectories(directory.resolve("administered")));
-        new StoredConfiguration(folder, administered(CONFIG, 1));
-        refused(
-                CONFIG,
+                VERSION_1,
                 "administrators",
                 "were removed",
                 folder.firstCluster().toString(),
                 "Do not start it with --rejoin");
         refused(administered(CONFIG, 2), "administrators", "found \"needed\": 2", "created with \"needed\": 1");
         Files.delete(folder.firstCluster());
-        refused(CONFIG, "administrators", "were removed", folder.lastCluster().toString());
-        new StoredConfiguration(folder, administered(CONFIG, 1));
+        refused(
+                VERSION_1,
+                "administrators",
+                "were removed",
+                folder.lastCluster().toString());
+        new StoredConfiguration(folder, CONFIG);
     }
 
     @Test
-    void versionOneDirectoryRejectsAddedAdministrators() throws Exception {
-        // Version 1 left only a journal and no stored configuration.
+    void onlyADirectoryWithoutARegistryNeedsTheMigration() {
+        assertThat(RegistryMigration.isMissing(folder, CONFIG))
+                .as("a lost disk")
+                .isFalse();
+        assertThat(RegistryMigration.isMissing(folder, VERSION_1)).isTrue();
+        folder.markNew();
+        assertThat(RegistryMigration.isMissing(folder, CONFIG)).isFalse();
+        assertThat(RegistryMigration.isMissing(folder, VERSION_1)).isTrue();
+        DirectoryMarkers.setStarted(folder);
         SegmentJournal.open(directory, Runnable::run, failure -> {}).close();
-        refused(administered(CONFIG, 1), "administrators", "added", "Do not start it with --rejoin");
-        assertThat(folder.lastCluster()).doesNotExist();
-        assertThat(folder.firstCluster()).doesNotExist();
-        new StoredConfiguration(folder, CONFIG);
+        assertThat(RegistryMigration.isMissing(folder, CONFIG))
+                .as("administrators added by hand")
+                .isTrue();
     }
 
     @Test
@@ -199,13 +196,12 @@ class StoredConfigurationTest {
     @Test
     void versionOneDirectoryAcceptsAdministratorsAfterActivation() {
         SegmentJournal.open(directory, Runnable::run, failure -> {}).close();
-        new StoredConfiguration(folder, CONFIG);
-        ClusterConfig next = administered(CONFIG, 1);
-        refused(next, "pbft upgrade activate");
-        long after = new ExecutionParametersChange(CONFIG, List.of(folder)).apply(next, 0);
-        refused(CONFIG, "administrators", "was interrupted", "Run it again");
+        ClusterConfig next = CONFIG;
+        long after = new ExecutionParametersChange(VERSION_1, List.of(folder)).apply(next, 0);
+        assertThat(RegistryMigration.isMissing(folder, next)).as("interrupted").isTrue();
         folder.keepFirstCluster(next);
-        refused(CONFIG, "administrators", "were removed");
+        assertThat(RegistryMigration.isMissing(folder, next)).isFalse();
+        refused(VERSION_1, "administrators", "was interrupted, run it again");
         StoredConfiguration kept = new StoredConfiguration(folder, next);
         assertThat(kept.genesisRegistry()).isEqualTo(GenesisRegistry.of(next).activatedAfter(after));
         assertThat(after).isPositive();
@@ -228,107 +224,38 @@ class StoredConfigurationTest {
     }
 
     private PeerConfigTracker neighbours(ClusterConfig now) {
-        return new PeerConfigTracker(0, now, new StoredConfiguration(folder, now), List.of(), () -> nanos);
+        return new PeerConfigTracker(0, now, new StoredConfiguration(folder, now), List.of());
     }
 
     private static Bytes greetingOf(ClusterConfig other) {
-        return Greeting.of(other, ExecutionParameters.of(0, 2, ProtocolParameters.DEFAULT))
+        return greeting(other, ExecutionParameters.of(0, 0, ProtocolParameters.DEFAULT))
                 .encode();
     }
 
-    @Test
-    void aNewClientIsServedOnceAllReplicasKnowIt() {
-        new StoredConfiguration(folder, CONFIG);
-        ClusterConfig more = config(4, 3, 0, ProtocolParameters.DEFAULT);
-        PeerConfigTracker neighbours = neighbours(more);
-        neighbours.onGreeting(1, greetingOf(more));
-        neighbours.onGreeting(2, greetingOf(CONFIG));
-        neighbours.onGreeting(3, greetingOf(more));
-        assertThat(neighbours.keysForNewRequests().of(2)).isEmpty();
-        assertThat(neighbours.keysForNewRequests().of(1)).hasSize(1);
-        assertThat(neighbours.keysForOrderedRequests().of(2)).hasSize(1);
-        assertThat(neighbours.differences()).containsOnlyKeys(2);
-        assertThat(neighbours.differences().get(2)).containsExactly("it knows 2 clients, this replica 3");
-
-        neighbours.onGreeting(2, greetingOf(more));
-        assertThat(neighbours.keysForNewRequests().of(2)).hasSize(1);
-        assertThat(neighbours.differences()).isEmpty();
-        assertThat(neighbours(more).keysForNewRequests().of(2))
-                .as("also after a restart")
-                .hasSize(1);
-    }
-
-    @Test
-    void absentPeerDelaysANewClientUntilTheTimeout() {
-        new StoredConfiguration(folder, CONFIG);
-        ClusterConfig more = config(4, 3, 0, ProtocolParameters.DEFAULT);
-        PeerConfigTracker neighbours = neighbours(more);
-        neighbours.onGreeting(1, greetingOf(more));
-        // An older build reports no clients, which does not block the change.
-        neighbours.onGreeting(2, Bytes.EMPTY);
-        assertThat(neighbours.keysForNewRequests().of(2)).isEmpty();
-        nanos += PeerConfigTracker.GREETING_TIMEOUT_MILLIS * 1_000_000;
-        assertThat(neighbours.keysForNewRequests().of(2)).hasSize(1);
-    }
-
-    @Test
-    void oldClientKeyAppliesUntilAllPeersHaveTheNewOne() {
-        new StoredConfiguration(folder, CONFIG);
-        List<ClientInfo> clients =
-                List.of(CONFIG.clients().get(0), new ClientInfo(1, TestCluster.publicKey(NodeId.client(9))));
-        ClusterConfig other = new ClusterConfig(CLUSTER, CONFIG.replicas(), clients, CONFIG.parameters());
-        PeerConfigTracker neighbours = neighbours(other);
-        for (int id = 1; id < 4; id++) {
-            assertThat(neighbours.keysForNewRequests().of(1))
-                    .containsExactly(CONFIG.clients().get(1).publicKey());
-            neighbours.onGreeting(id, greetingOf(other));
-        }
-        assertThat(neighbours.keysForNewRequests().of(1))
-                .containsExactly(clients.get(1).publicKey());
-        assertThat(neighbours.keysForOrderedRequests().of(1)).hasSize(2);
+    private static Greeting greeting(ClusterConfig other, ExecutionParameters terms) {
+        return Greeting.of(other, terms, GenesisRegistry.of(other));
     }
 
     /** Whichever side was changed, a replica must halt once f + 1 peers disagree with it. */
     @Test
     void conflictWithMoreThanFPeersHaltsTheReplica() {
         PeerConfigTracker neighbours = neighbours(CONFIG);
-        ExecutionParameters changed = ExecutionParameters.of(640, 2, parameters(64, 256, 1_000, 8_192));
-        neighbours.onGreeting(1, Greeting.of(CONFIG, changed).encode());
+        ExecutionParameters changed = ExecutionParameters.of(640, 0, parameters(64, 256, 1_000, 8_192));
+        neighbours.onGreeting(1, greeting(CONFIG, changed).encode());
         assertThat(neighbours.conflictReason())
                 .as("a single peer may be faulty")
                 .isEmpty();
         assertThat(neighbours.differences().get(1))
                 .singleElement(InstanceOfAssertFactories.STRING)
-                .contains("sessionWindow=8192", "pbft params set was not run on all machines", "the files terms");
+                .contains("sessionWindow=8192", "the files terms");
         neighbours.onGreeting(2, greetingOf(CONFIG));
         assertThat(neighbours.conflictReason()).isEmpty();
-        neighbours.onGreeting(3, Greeting.of(CONFIG, changed).encode());
+        neighbours.onGreeting(3, greeting(CONFIG, changed).encode());
         assertThat(neighbours.conflictReason())
                 .hasValueSatisfying(why -> assertThat(why).contains("replicas [1, 3]", "sessionWindow=8192"));
         // A replica that lost its disk reports the same values as applying from 0.
-        ExecutionParameters lost = ExecutionParameters.of(0, 2, parameters(64, 256, 1_000, 8_192));
-        assertThat(conflict(Greeting.of(CONFIG, lost), Greeting.of(CONFIG, changed)))
-                .isEmpty();
-        assertThat(conflict(
-                        Greeting.of(CONFIG, ExecutionParameters.of(0, 5, ProtocolParameters.DEFAULT)),
-                        Greeting.of(CONFIG, ExecutionParameters.of(0, 2, ProtocolParameters.DEFAULT))))
-                .hasValueSatisfying(why -> assertThat(why).contains("clients=5", "the files terms"));
-    }
-
-    /** A client was added in the middle of a rolling upgrade from version 1. */
-    @Test
-    void differentClientCountDoesNotHaltTheReplica() {
-        PeerConfigTracker neighbours = neighbours(CONFIG);
-        for (int id = 1; id < 4; id++) {
-            neighbours.onGreeting(
-                    id,
-                    Greeting.of(CONFIG, ExecutionParameters.of(0, 3, ProtocolParameters.DEFAULT))
-                            .encode());
-        }
-        assertThat(neighbours.conflictReason()).isEmpty();
-        assertThat(neighbours.differences().get(1))
-                .singleElement(InstanceOfAssertFactories.STRING)
-                .contains("clients=3", "the files terms");
+        ExecutionParameters lost = ExecutionParameters.of(0, 0, parameters(64, 256, 1_000, 8_192));
+        assertThat(conflict(greeting(CONFIG, lost), greeting(CONFIG, changed))).isEmpty();
     }
 
     private static Optional<String> conflict(Greeting there, Greeting here) {
@@ -345,11 +272,24 @@ class StoredConfigurationTest {
         GenesisRegistry others = GenesisRegistry.of(administered(config(4, 3, 0, ProtocolParameters.DEFAULT), 1));
         assertThat(conflict(Greeting.of(made, terms, others), here))
                 .hasValueSatisfying(why -> assertThat(why).contains("different initial clients", "cluster.first.json"));
-        Greeting versionOne = Greeting.of(CONFIG, ExecutionParameters.of(0, 2, ProtocolParameters.DEFAULT));
-        assertThat(conflict(versionOne, here))
-                .hasValueSatisfying(why -> assertThat(why).contains("here the cluster has administrators"));
-        assertThat(conflict(here, versionOne))
-                .hasValueSatisfying(why -> assertThat(why).contains("here it has none", "pbft upgrade activate"));
+    }
+
+    @Test
+    void onlineActivationConflictsWithTheMigrationButNotWithALostDisk() {
+        ExecutionParameters terms = ExecutionParameters.of(0, 2, ProtocolParameters.DEFAULT);
+        GenesisRegistry founders = GenesisRegistry.of(CONFIG);
+        Greeting online = Greeting.of(CONFIG, terms, founders.activatedAfter(GenesisRegistry.NOT_ACTIVATED));
+        Greeting lostDisk = greeting(CONFIG, ExecutionParameters.of(0, 0, ProtocolParameters.DEFAULT));
+        Greeting migrated = Greeting.of(
+                CONFIG, ExecutionParameters.of(640, 0, ProtocolParameters.DEFAULT), founders.activatedAfter(640));
+
+        assertThat(conflict(online, online)).isEmpty();
+        assertThat(conflict(online, lostDisk)).isEmpty();
+        assertThat(conflict(lostDisk, online)).isEmpty();
+        assertThat(conflict(online, migrated))
+                .get(InstanceOfAssertFactories.STRING)
+                .contains("the other was not");
+        assertThat(conflict(migrated, online)).isPresent();
     }
 
     @Test
@@ -358,7 +298,9 @@ class StoredConfigurationTest {
         List<ReplicaInfo> moved = new ArrayList<>(CONFIG.replicas());
         moved.set(2, new ReplicaInfo(2, "elsewhere", 7002, moved.get(2).publicKey()));
         neighbours.onGreeting(
-                3, greetingOf(new ClusterConfig(CLUSTER, moved, CONFIG.clients(), parameters(64, 256, 2_000, 4_096))));
+                3,
+                greetingOf(new ClusterConfig(
+                        CLUSTER, moved, CONFIG.clients(), parameters(64, 256, 2_000, 4_096), CONFIG.administrators())));
         assertThat(neighbours.differences().get(3))
                 .containsExactly(
                         "parameters.requestTimeoutMillis is 2000 there, 1000 here",
@@ -373,15 +315,5 @@ class StoredConfigurationTest {
         ProtocolParameters edited =
                 ProtocolParameters.builder().preferredPrimary(2).build();
         refused(administered(config(4, 2, 0, edited), 1), "parameters.preferredPrimary", "pbft params");
-    }
-
-    @Test
-    void ledgerWithoutAdministratorsIsRejectedBecauseItWouldMissOfflineChanges() {
-        ClusterConfig edited =
-                config(4, 2, 0, ProtocolParameters.DEFAULT.toBuilder().ledger(1).build());
-
-        assertThatThrownBy(() -> new StoredConfiguration(folder, edited))
-                .isInstanceOf(ConfigException.class)
-                .hasMessageContainingAll("parameters.ledger", "pbft upgrade activate");
     }
 }

@@ -1,0 +1,164 @@
+package io.pbft.cli.admin;
+
+import com.fasterxml.jackson.databind.node.ArrayNode;
+import com.fasterxml.jackson.databind.node.ObjectNode;
+import io.pbft.cli.governance.ProposeOptions;
+import io.pbft.cli.governance.StallRisks;
+import io.pbft.client.admin.internal.Reconfiguration;
+import io.pbft.client.admin.internal.ServiceActivation;
+import io.pbft.protocol.ClusterConfig;
+import io.pbft.protocol.ProtocolParameters;
+import io.pbft.protocol.governance.Action;
+import io.pbft.protocol.legacy.LayerChecks;
+import io.pbft.protocol.membership.ClusterIds;
+import io.pbft.protocol.membership.Feature;
+import io.pbft.protocol.membership.FeatureLevel;
+import io.pbft.replica.server.status.ProbeResult;
+import io.pbft.support.Exit;
+import io.pbft.support.text.Json;
+import java.io.PrintWriter;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Objects;
+import picocli.CommandLine;
+
+/**
+ * Gives a running cluster the feature level, built-in service versions and settings with which a new cluster starts. It
+ * leaves the user's own services alone, and adds no service. Running it again resumes an interrupted upgrade.
+ */
+final class LatestUpgrade {
+    /** Before this version, the etcd and guest services reject every request, as if they did not exist. */
+    private static final int ADDED_VERSION = 2;
+
+    /**
+     * @param action the change in the form of a proposal
+     * @param apply makes the change with the administrators' keys
+     */
+    private record Change(String name, int from, int to, String effect, Action action, Runnable apply) {
+        String describe() {
+            return name + " from " + from + " to " + to;
+        }
+    }
+
+    private final AdminSession session;
+    private final ProposeOptions proposal;
+    private final CommandLine command;
+    private final ClusterConfig cluster;
+    private final List<ProbeResult> replicas;
+    private final List<Change> changes = new ArrayList<>();
+    private final List<String> risks = new ArrayList<>();
+
+    /** Finds the changes, and checks that the replicas support each of them. */
+    LatestUpgrade(AdminSession session, ProposeOptions proposal, CommandLine command) {
+        this.session = session;
+        this.proposal = proposal;
+        this.command = command;
+        this.cluster = session.activeConfig(session.eraStatus());
+        this.replicas = session.probe(cluster);
+        addVersion(
+                FeatureLevel.SERVICE,
+                FeatureLevel.BASE,
+                FeatureLevel.NEWEST,
+                "Activates the features that docs/reference/older-releases.md lists for each level. A pinned jar keeps"
+                        + " its level until you activate its next version.");
+        if (!Feature.LAYER_CHECKS.isInitialIn(cluster.clusterId())) {
+            addVersion(
+                    LayerChecks.SERVICE,
+                    LayerChecks.UNCHECKED_VERSION,
+                    LayerChecks.CHECKED_VERSION,
+                    "Keeps bundles and timers from reaching a disabled service.");
+        }
+        if (!Feature.REVISED_BUILT_IN_SERVICES.isInitialIn(cluster.clusterId())) {
+            addBuiltIn("etcd", ADDED_VERSION, 3, "Counts keys with an index, and deletes ranges of any size.");
+            addBuiltIn("guest", ADDED_VERSION, 3, "Starts new programs on the newer kernel.");
+            addBuiltIn("zookeeper", 1, 2, "Checks empty containers and TTL nodes once a minute, as ZooKeeper does.");
+        }
+        // In a cluster of a later generation, an operator has chosen this value.
+        if (ClusterIds.generation(cluster.clusterId()) == 0
+                && cluster.parameters().eventBytesMax() == 0) {
+            addEventRetention();
+        }
+    }
+
+    /** An embedded replica hosts only the services and versions that its program chooses. */
+    private void addBuiltIn(String service, int lowest, int latest, String effect) {
+        long hosts = replicas.stream()
+                .map(ProbeResult::report)
+                .filter(Objects::nonNull)
+                .filter(report -> report.versions()
+                        .services()
+                        .getOrDefault(service, List.of())
+                        .contains(latest))
+                .count();
+        if (hosts >= cluster.quorum().weak()) {
+            addVersion(service, lowest, latest, effect);
+        }
+    }
+
+    private void addVersion(String service, int lowest, int latest, String effect) {
+        ServiceActivation activation = new ServiceActivation(session, service);
+        int stored = activation.activeVersion();
+        // A service that was never used reads as version 1, even if the cluster started with a later version.
+        int active = Feature.ETCD_AND_GUESTS.isInitialIn(cluster.clusterId()) ? Math.max(stored, lowest) : stored;
+        if (lowest <= active && active < latest) {
+            activation.activate(latest, true);
+            Action action = new Action.ActivateService(service, stored, latest);
+            changes.add(new Change(service, active, latest, effect, action, () -> activation.activate(latest, false)));
+        }
+    }
+
+    private void addEventRetention() {
+        int bytes = ProtocolParameters.NEW_CLUSTER.eventBytesMax();
+        risks.addAll(StallRisks.ofHeaps(
+                cluster.parameters(), cluster.parameters().withEventBytesMax(bytes), () -> replicas));
+        Action action = new Action.SetParameter("eventBytesMax", bytes);
+        changes.add(new Change("eventBytesMax", 0, bytes, "Retains events, which watches need.", action, () -> {
+            Reconfiguration change = session.reconfiguration(command.getErr());
+            ClusterConfig now = change.currentConfig();
+            change.applyAndAwaitEra(now.replicas(), now.parameters().withEventBytesMax(bytes));
+        }));
+    }
+
+    int run(boolean dryRun, boolean json) {
+        PrintWriter text = json ? command.getErr() : command.getOut();
+        if (!changes.isEmpty()) {
+            text.println("These changes bring the cluster up to date. An activation cannot be undone.");
+            changes.forEach(change -> text.println("  " + change.describe() + ": " + change.effect()));
+            text.flush();
+            // The list above is all that a dry run under a charter needs.
+            if (!(dryRun && proposal.isOmittedUnderCharter()) && proposal.isRequested()) {
+                return proposeFirst();
+            }
+            proposal.risks().confirm(risks);
+        }
+        if (!dryRun) {
+            for (Change change : changes) {
+                change.apply().run();
+                text.println("Changed " + change.describe() + ".");
+                text.flush();
+            }
+        }
+        text.println(dryRun && !changes.isEmpty() ? "Nothing was changed." : "The cluster is up to date.");
+        if (json) {
+            ObjectNode document = Json.object().put("changed", !dryRun && !changes.isEmpty());
+            ArrayNode list = document.putArray("changes");
+            changes.forEach(change -> list.addObject()
+                    .put("name", change.name())
+                    .put("from", change.from())
+                    .put("to", change.to()));
+            Json.print(command.getOut(), document);
+        }
+        return Exit.OK;
+    }
+
+    /** The replicas accept only one activation per proposal. */
+    private int proposeFirst() {
+        int exit = proposal.write(admin -> List.of(changes.get(0).action()));
+        if (changes.size() > 1) {
+            command.getErr()
+                    .println("Note: The proposal contains only the first change. After you have submitted it, run"
+                            + " this command again for the next one.");
+        }
+        return exit;
+    }
+}
