@@ -3,6 +3,7 @@ package io.pbft.checkpoint.io;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.pbft.checkpoint.ChildProcess;
 import io.pbft.checkpoint.StorageFailure;
 import io.pbft.checkpoint.durable.LmdbStateStore;
 import java.io.IOException;
@@ -35,7 +36,7 @@ class DirectoryLockTest {
 
         public static void main(String[] args) throws Exception {
             try (AutoCloseable lock = lock(args[0], Path.of(args[1]))) {
-                System.out.println(lock);
+                ChildProcess.reports().println(lock);
                 System.in.readAllBytes();
             }
         }

@@ -459,18 +459,15 @@ class FindingTest {
                     case CLIENT_THROTTLED, CLIENT_EXPENSIVE, CLIENT_NOT_READING -> burdened(kind);
                     case HANDSHAKE_SLOTS_EXHAUSTED ->
                         after(() -> bears(3, List.of(), List.of(), List.of("192.0.2.7")), List.of(3));
-                    case REJOINED_WITH_OLD_KEY, DATA_IN_MEMORY, LEDGER_BUDGET_EXHAUSTED, CLIENTS_EDITED ->
-                        throw new IllegalArgumentException(kind + " is added by pbft doctor");
-                    case NO_SIZE_LIMIT, GUESTS_ENABLED, JAVA_MISMATCH ->
-                        throw new IllegalArgumentException(kind + " needs pbft doctor --strict");
-                    case TOO_MANY_JOURNALS_LOST,
-                            JOURNAL_LOST,
-                            CHARTER_DROPPED,
-                            DATA_CORRUPT,
-                            DATA_DIRECTORY_COPIED,
-                            DATA_DIRECTORY_UNUSABLE ->
-                        throw new IllegalArgumentException(kind + " is read from folders, by pbft doctor");
+                    case REJOINED_WITH_OLD_KEY, DATA_IN_MEMORY, LEDGER_BUDGET_EXHAUSTED -> onlyInDoctor(kind);
+                    case CLIENTS_EDITED, NO_SIZE_LIMIT, GUESTS_ENABLED, JAVA_MISMATCH -> onlyInDoctor(kind);
+                    case TOO_MANY_JOURNALS_LOST, JOURNAL_LOST, CHARTER_DROPPED -> onlyInDoctor(kind);
+                    case DATA_CORRUPT, DATA_DIRECTORY_COPIED, DATA_DIRECTORY_UNUSABLE -> onlyInDoctor(kind);
                 });
+    }
+
+    private static Object[] onlyInDoctor(Kind kind) {
+        throw new IllegalArgumentException(kind + " is not part of the diagnosis, because pbft doctor adds it");
     }
 
     @ParameterizedTest
