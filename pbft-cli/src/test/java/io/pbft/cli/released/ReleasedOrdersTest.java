@@ -11,6 +11,7 @@ import io.pbft.support.text.Json;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.List;
 import java.util.Map;
 import java.util.stream.Collectors;
 import java.util.stream.LongStream;
@@ -20,16 +21,32 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.Parameter;
+import org.junit.jupiter.params.ParameterizedClass;
+import org.junit.jupiter.params.provider.MethodSource;
 
 /**
- * Reads and restarts a consortium of release 0.8.0. Never regenerate the archive. Its private keys protect nothing else.
+ * Reads and restarts consortia of the releases 0.8.0 and 0.9.0. Never regenerate an archive. Its private keys protect nothing else.
  *
- * <p>{@code version-8.zip} contains the directories of four organizations at feature level 6. They were killed while version 2
+ * <p>Each archive contains the directories of four organizations at feature level 6. They were killed while version 2
  * of {@code Orders.java.txt} built two indexes and held two timers. That version exists only in the replicas' {@code kept-jars}.
- * Above the stable checkpoint 832, the journals have eight deferred calls and a note whose text depends on the fixed environment.
+ * Above the stable checkpoint, the journals have eight deferred calls and a note whose text depends on the fixed environment.
  */
 @Timeout(600)
+@ParameterizedClass
+@MethodSource("recordings")
 class ReleasedOrdersTest {
+    record Recording(String archive, int firstPort, String payer, int checkpoint, String stateRoot, int lastSeq, int backupSeq, int backupEntries) {}
+
+    static List<Recording> recordings() {
+        return List.of(
+                new Recording("/version-8.zip", 29_800, "eta", 832, "1c288e55", 846, 768, 1_231),
+                new Recording("/version-9.zip", 29_700, "theta", 576, "13c4b241", 586, 512, 1_144));
+    }
+
+    @Parameter
+    private Recording recording;
+
     @AutoClose
     private final Replicas replicas = new Replicas();
 
@@ -42,7 +59,7 @@ class ReleasedOrdersTest {
 
     @BeforeEach
     void unpack() throws IOException {
-        ReleasedArchive.unpack("/version-8.zip", root);
+        ReleasedArchive.unpack(recording.archive(), root);
         genesis = root.resolve("genesis.json");
         ledger = root.resolve("acme/replica-0/ledger");
         acme = root.resolve("acme");
@@ -55,22 +72,22 @@ class ReleasedOrdersTest {
         Path jars = acme.resolve("replica-0/kept-jars");
         JsonNode replay = Json.parse(
                 run("ledger", "replay", ledger, "--genesis", genesis, "--service", jars, "--work-dir", root, "--json"));
-        assertThat(replay.path("seq").asInt()).isEqualTo(832);
-        assertThat(replay.path("stateRoot").asText()).startsWith("1c288e55");
+        assertThat(replay.path("seq").asInt()).isEqualTo(recording.checkpoint());
+        assertThat(replay.path("stateRoot").asText()).startsWith(recording.stateRoot());
     }
 
     @Test
     void receiptAndBackupProveTheirContents() {
         run("verify", "--config", genesis, root.resolve("call.receipt"));
         JsonNode backup = Json.parse(run("verify", "--config", genesis, root.resolve("cluster.backup"), "--json"));
-        assertThat(backup.path("seq").asInt()).isEqualTo(768);
-        assertThat(backup.path("entries").asInt()).isEqualTo(1_231);
+        assertThat(backup.path("seq").asInt()).isEqualTo(recording.backupSeq());
+        assertThat(backup.path("entries").asInt()).isEqualTo(recording.backupEntries());
     }
 
     @Test
     @Tag("slow")
     void clusterStartsFromKeptJarsFinishesTheBuildAndFiresItsHeldTimersInOrder() throws IOException {
-        ReleasedArchive.reserveFourPorts(29_800);
+        ReleasedArchive.reserveFourPorts(recording.firstPort());
         for (int id = 0; id < FOUNDERS.size(); id++) {
             replicas.startWithJars(root.resolve(FOUNDERS.get(id)), id, root.resolve("jars"));
         }
@@ -87,7 +104,7 @@ class ReleasedOrdersTest {
                 .containsEntry("calls", "x".repeat(32))
                 .containsEntry("version-1", environment)
                 .containsEntry("last-before-kill", environment);
-        assertThat(call("\"OfPayer\",\"payer\":\"eta\"").asInt()).isEqualTo(400);
+        assertThat(call("\"OfPayer\",\"payer\":\"" + recording.payer() + "\"").asInt()).isEqualTo(400);
         assertThat(call("\"Describe\",\"id\":\"new\"").path("text").asText()).isEqualTo(environment);
 
         // A backup makes the replicas certify a new head.
@@ -95,7 +112,7 @@ class ReleasedOrdersTest {
         Path head = root.resolve("audit.head");
         Eventually.holds("the audit continues after the saved head", () -> {
             String audit = run("ledger", "verify", ledger, "--genesis", genesis, "--resume", head, "--json");
-            return Json.parse(audit).path("seq").asInt() > 846;
+            return Json.parse(audit).path("seq").asInt() > recording.lastSeq();
         });
     }
 
@@ -104,7 +121,7 @@ class ReleasedOrdersTest {
         assertThat(call("\"Largest\",\"atMost\":999999"))
                 .map(row -> row.path("id") + " " + row.path("payer").asText() + " " + row.path("amount"))
                 .isEqualTo(LongStream.concat(LongStream.iterate(401, id -> id > 0, id -> id - 1), LongStream.of(-7))
-                        .mapToObj(id -> id + " " + payers.getOrDefault(id, "eta") + " " + 100 * id)
+                        .mapToObj(id -> id + " " + payers.getOrDefault(id, recording.payer()) + " " + 100 * id)
                         .toList());
     }
 
