@@ -7,6 +7,7 @@ module io.pbft.testing {
     // Needed only for ClusterExtension.
     requires static transitive org.junit.jupiter.api;
     requires static transitive org.jspecify;
+    requires static org.jetbrains.annotations;
 
     exports io.pbft.testing;
 }

@@ -7,6 +7,8 @@ import org.jspecify.annotations.Nullable;
  * Reports a storage failure. The message names the action, the file, the system's error and the remedy. The replica
  * halts, because it must not send messages that depend on data that may not be durable.
  */
+@ApiStatus.Internal
+@SuppressWarnings("exports")
 public final class StorageFailure extends RuntimeException {
     private static final long serialVersionUID = 1L;
 

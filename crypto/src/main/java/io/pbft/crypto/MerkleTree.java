@@ -24,6 +24,8 @@ import org.jetbrains.annotations.ApiStatus;
  * level 0        0   1     2
  * </pre>
  */
+@ApiStatus.Internal
+@SuppressWarnings("exports")
 public final class MerkleTree {
     private static final byte LEAF_TAG = 0x00;
 

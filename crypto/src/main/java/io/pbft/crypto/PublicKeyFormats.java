@@ -10,12 +10,15 @@ import java.util.List;
 import java.util.Optional;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
+import org.jetbrains.annotations.ApiStatus;
 
 /**
  * Parses an Ed25519 public key in the formats that common tools write: an OpenSSH line ({@code ssh-ed25519 AAAA...
  * comment}), SubjectPublicKeyInfo as PEM or DER, 64 hexadecimal digits, or the Base64 output of a cloud key service.
  * Stateless and thread-safe.
  */
+@ApiStatus.Internal
+@SuppressWarnings("exports")
 public final class PublicKeyFormats {
     private static final int FILE_BYTES_MAX = 16 << 10;
 

@@ -14,6 +14,7 @@ import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
+import org.jetbrains.annotations.ApiStatus;
 
 /**
  * Signs with an Ed25519 key in an ssh-agent, so that this process never has the private key. It verifies every signature
@@ -22,6 +23,8 @@ import java.util.List;
  * <p>Failures are {@link UncheckedIOException}s with a message for the user. Each request uses a new connection, so a signer
  * is thread-safe and need not be closed.
  */
+@ApiStatus.Internal
+@SuppressWarnings("exports")
 public final class SshAgentSigner implements Signer {
     /** Leaves time to confirm a signature or enter a PIN. */
     private static final Duration TIMEOUT = Duration.ofSeconds(60);

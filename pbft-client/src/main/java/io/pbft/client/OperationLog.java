@@ -15,6 +15,8 @@ import org.jspecify.annotations.Nullable;
  *
  * <p>The methods are normally called on the client's thread, so they must not wait for the client.
  */
+@ApiStatus.Internal
+@SuppressWarnings("exports")
 public interface OperationLog {
     /**
      * Internal. Returns a future that completes once all earlier calls to entries are durable. It is called once for

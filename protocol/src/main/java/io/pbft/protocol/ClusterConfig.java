@@ -17,6 +17,7 @@ import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.Optional;
+import org.jetbrains.annotations.ApiStatus;
 
 /**
  * The cluster configuration that all replicas and clients share, stored as {@code cluster.json}. It contains no
@@ -127,6 +128,8 @@ public record ClusterConfig(
     }
 
     /** Returns the organizations that govern the cluster, or {@link Charter#NONE}. */
+    @ApiStatus.Internal
+    @SuppressWarnings("exports")
     public Charter charter() {
         return era.charter();
     }

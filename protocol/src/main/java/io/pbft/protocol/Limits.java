@@ -1,9 +1,13 @@
 package io.pbft.protocol;
 
+import org.jetbrains.annotations.ApiStatus;
+
 /**
  * Fixed limits on message sizes and memory use that a peer could try to exceed. Tunable values are in {@link
  * ProtocolParameters}, which validates them against these limits.
  */
+@ApiStatus.Internal
+@SuppressWarnings("exports")
 public final class Limits {
     public static final int REPLICAS_MIN = 4;
     public static final int REPLICAS_MAX = 31;

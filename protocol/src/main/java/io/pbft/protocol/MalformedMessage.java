@@ -1,9 +1,13 @@
 package io.pbft.protocol;
 
+import org.jetbrains.annotations.ApiStatus;
+
 /**
  * Reports bytes that are not a canonical encoding. Malformed input from a peer is expected, so the receiver counts the
  * reason and drops the frame. The exception has no stack trace, which keeps hostile input cheap to reject.
  */
+@ApiStatus.Internal
+@SuppressWarnings("exports")
 public final class MalformedMessage extends RuntimeException {
     private static final long serialVersionUID = 1L;
 

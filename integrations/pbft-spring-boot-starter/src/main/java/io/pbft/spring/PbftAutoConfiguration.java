@@ -8,6 +8,7 @@ import io.pbft.micrometer.ClientObservations;
 import io.pbft.replica.StateMachine;
 import io.pbft.replica.server.ReplicaServer;
 import io.pbft.replica.server.ServerOptions;
+import org.jetbrains.annotations.ApiStatus;
 import org.springframework.beans.factory.ObjectProvider;
 import org.springframework.boot.LazyInitializationExcludeFilter;
 import org.springframework.boot.autoconfigure.AutoConfiguration;
@@ -31,6 +32,7 @@ import org.springframework.context.annotation.Lazy;
 @AutoConfiguration
 @ConditionalOnProperty("pbft.directory")
 @EnableConfigurationProperties(PbftProperties.class)
+@ApiStatus.Internal
 public class PbftAutoConfiguration {
 
     /** The client is lazy, because an application that only runs a replica has no client key. */

@@ -3,9 +3,9 @@ package io.pbft.spring;
 import io.pbft.client.ClientConfig;
 import java.nio.file.Path;
 import java.time.Duration;
+import org.jetbrains.annotations.ApiStatus;
 import org.jspecify.annotations.Nullable;
 import org.springframework.boot.context.properties.ConfigurationProperties;
-import org.springframework.boot.context.properties.bind.ConstructorBinding;
 import org.springframework.boot.context.properties.bind.DefaultValue;
 
 /**
@@ -25,11 +25,6 @@ public record PbftProperties(
         @Nullable Duration deadline,
         @Nullable Integer replica,
         @Nullable Integer trustedReplica) {
-    @ConstructorBinding
+    @ApiStatus.Internal
     public PbftProperties {}
-
-    /** Creates properties without a trusted replica. */
-    public PbftProperties(Path directory, int clientId, @Nullable Duration deadline, @Nullable Integer replica) {
-        this(directory, clientId, deadline, replica, null);
-    }
 }

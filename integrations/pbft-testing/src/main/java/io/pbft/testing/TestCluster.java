@@ -43,6 +43,7 @@ import java.util.function.Function;
 import java.util.function.Supplier;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
+import org.jetbrains.annotations.ApiStatus;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -267,6 +268,8 @@ public final class TestCluster implements AutoCloseable {
      * @throws IllegalStateException if the cluster has no charter
      * @throws io.pbft.client.admin.AdminException if the replicas reject the proposal
      */
+    @ApiStatus.Internal
+    @SuppressWarnings("exports")
     public void enact(Action... actions) {
         governance().enact(List.of(actions));
     }

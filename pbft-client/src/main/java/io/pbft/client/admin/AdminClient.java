@@ -65,8 +65,8 @@ import org.jetbrains.annotations.ApiStatus;
  * <p>A change of members or parameters signs any pending membership change again. If that change depends on the signature of
  * a retired administrator key, these methods fail with {@link AdminException.Reason#PENDING_CHANGE} until it is cancelled.
  *
- * <p>In a cluster with a {@link Charter}, the methods that change something directly fail with {@link
- * AdminException.Reason#PROPOSAL_REQUIRED}. Use {@link #connectAsOperator}, {@link #propose} and {@link #submit} instead.
+ * <p>In a cluster with a charter, the methods that change something directly fail with {@link
+ * AdminException.Reason#PROPOSAL_REQUIRED}. Run the {@code pbft} command with {@code --propose} instead.
  */
 public final class AdminClient implements AutoCloseable {
     private final AdminConnection connection;
@@ -109,6 +109,8 @@ public final class AdminClient implements AutoCloseable {
      * @param cluster the configuration of any era, including one from before the key was registered
      * @param timeout the timeout of each request, and of the wait for an era that has this key
      */
+    @ApiStatus.Internal
+    @SuppressWarnings("exports")
     public static AdminClient connectAsOperator(ClusterConfig cluster, Bytes operatorKey, Duration timeout) {
         return connect(Proposals.discoverAsOperator(cluster, operatorKey, timeout), List.of(operatorKey), timeout);
     }
@@ -223,11 +225,15 @@ public final class AdminClient implements AutoCloseable {
     }
 
     /** Returns the grants under which organizations manage their own clients; see {@link Action.UseGrant}. */
+    @ApiStatus.Internal
+    @SuppressWarnings("exports")
     public List<GrantStatus> grants() {
         return new GrantQueries(connection).list();
     }
 
     /** Returns the ledger budgets that proposals have set, with their usage. */
+    @ApiStatus.Internal
+    @SuppressWarnings("exports")
     public List<LedgerBudget> ledgerBudgets() {
         return connection.ledgerBudgets();
     }
@@ -331,6 +337,8 @@ public final class AdminClient implements AutoCloseable {
     }
 
     /** Returns the active charter, or {@link Charter#NONE}. */
+    @ApiStatus.Internal
+    @SuppressWarnings("exports")
     public Charter charter() {
         return activeEra().charter();
     }
@@ -341,6 +349,8 @@ public final class AdminClient implements AutoCloseable {
      *
      * @param organizations the parties, with new keys, who together must own every replica
      */
+    @ApiStatus.Internal
+    @SuppressWarnings("exports")
     public void adoptCharter(int threshold, List<Organization> organizations) {
         new CharterAdoption(connection).adopt(threshold, organizations, false);
     }
@@ -350,16 +360,22 @@ public final class AdminClient implements AutoCloseable {
      *
      * @param validity how long the proposal can take effect, at most {@link Proposal#VALIDITY_MAX}
      */
+    @ApiStatus.Internal
+    @SuppressWarnings("exports")
     public Proposal propose(List<Action> actions, Duration validity) {
         return new Proposals(connection).propose(actions, validity);
     }
 
     /** Returns the action that activates a version of a service. All but f replicas must have that version installed. */
+    @ApiStatus.Internal
+    @SuppressWarnings("exports")
     public Action.ActivateService activation(String service, int version) {
         return new Proposals(connection).activation(service, version);
     }
 
     /** Returns the action for {@link #activateJar}. All but f replicas must hold the jar when the proposal is submitted. */
+    @ApiStatus.Internal
+    @SuppressWarnings("exports")
     public Action.ChangeJar jarActivation(JarVersion jar) {
         return new JarChanges(connection).activation(jar);
     }
@@ -372,11 +388,15 @@ public final class AdminClient implements AutoCloseable {
     }
 
     /** Returns the action that activates a jar with its own limits, which need feature level 4. */
+    @ApiStatus.Internal
+    @SuppressWarnings("exports")
     public Action.ChangeJar jarActivation(JarVersion jar, WorkLimits limits) {
         return new JarChanges(connection).activation(jar, limits);
     }
 
     /** Returns the action for {@link #retireService}. */
+    @ApiStatus.Internal
+    @SuppressWarnings("exports")
     public Action.ChangeJar retirement(String service) {
         return new JarChanges(connection).retirement(service);
     }
@@ -386,17 +406,23 @@ public final class AdminClient implements AutoCloseable {
      *
      * @see #awaitMembers
      */
+    @ApiStatus.Internal
+    @SuppressWarnings("exports")
     public ProposalResult submit(Proposal proposal, List<Approval> approvals) {
         requireAccepted(() -> new DataRisks(connection).of(proposal));
         return new Proposals(connection).submit(proposal, approvals);
     }
 
     /** Returns the status of a proposal. A ledger records this query as a submission without approvals. */
+    @ApiStatus.Internal
+    @SuppressWarnings("exports")
     public ProposalStatus status(Proposal proposal) {
         return new ProposalStatusQuery(connection, proposal).read();
     }
 
     /** Returns the accepted proposal that waits for new replicas. Any other proposal that starts an era cancels it. */
+    @ApiStatus.Internal
+    @SuppressWarnings("exports")
     public Optional<Proposal> waitingProposal() {
         return newReconfiguration().pendingPlan().flatMap(PendingPlan::proposal);
     }

@@ -1,6 +1,7 @@
 package io.pbft.client.admin;
 
 import java.util.List;
+import org.jetbrains.annotations.ApiStatus;
 
 /**
  * The result of a proposal that the replicas have accepted.
@@ -9,6 +10,8 @@ import java.util.List;
  * @param pending whether its era has not been seen to start, because it waits for new replicas or retires the key with
  *     which it was submitted
  */
+@ApiStatus.Internal
+@SuppressWarnings("exports")
 public record ProposalResult(List<Integer> addedClients, boolean pending) {
     public ProposalResult {
         addedClients = List.copyOf(addedClients);

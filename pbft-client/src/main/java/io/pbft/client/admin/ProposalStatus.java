@@ -1,6 +1,10 @@
 package io.pbft.client.admin;
 
+import org.jetbrains.annotations.ApiStatus;
+
 /** The state of a proposal, as far as the cluster's present state reveals it. */
+@ApiStatus.Internal
+@SuppressWarnings("exports")
 public enum ProposalStatus {
     /** It has not been accepted, and can still be submitted. */
     OPEN,

@@ -4,6 +4,7 @@ import java.net.InetSocketAddress;
 import java.time.Duration;
 import java.util.Optional;
 import java.util.function.Consumer;
+import org.jetbrains.annotations.ApiStatus;
 
 /**
  * Options for one run of a replica.
@@ -18,7 +19,6 @@ import java.util.function.Consumer;
  * @param listen the address to bind, if it differs from the address in the configuration, as it does behind NAT or in a
  *     container
  * @param admin an address for the HTTP admin endpoint, in addition to the loopback port in {@code admin.json}
- * @param ownProcess whether the replica has the JVM to itself. The value has no effect
  * @param corruption makes the replica Byzantine for a test; otherwise empty
  * @param networkThreads the number of threads that serve connections; ignored if {@code verifierThreads} is 0
  * @param replyThreads the number of threads that sign replies; ignored if {@code verifierThreads} is 0
@@ -31,7 +31,6 @@ public record ServerOptions(
         Optional<Corruption> corruption,
         Optional<InetSocketAddress> listen,
         Optional<InetSocketAddress> admin,
-        boolean ownProcess,
         int networkThreads,
         int replyThreads) {
     /** The default scan duration. Little corruption accumulates in a day, and even a large scan causes little load. */
@@ -44,9 +43,11 @@ public record ServerOptions(
      * The defaults. A machine with up to two CPUs has no verifier threads. A larger machine has a verifier thread for
      * every two CPUs, but at least two, a network thread for every four CPUs and a reply thread for every eight.
      */
-    public static final ServerOptions DEFAULT = new ServerOptions(false, 0, SCRUB, cause -> {}, Optional.empty())
+    public static final ServerOptions DEFAULT = new ServerOptions(false, 0, SCRUB, cause -> {}, Optional.empty(), Optional.empty(), Optional.empty(), 1, 1)
             .withThreadsFor(Runtime.getRuntime().availableProcessors());
 
+    @ApiStatus.Internal
+    @SuppressWarnings("exports")
     public ServerOptions {
         checkThreads("verifierThreads", verifierThreads, 0);
         checkThreads("networkThreads", networkThreads, 1);
@@ -54,29 +55,6 @@ public record ServerOptions(
         if (scrub.isNegative()) {
             throw new IllegalArgumentException("scrub: expected a non-negative duration, found " + scrub);
         }
-    }
-
-    /** Creates options with one network thread and one reply thread. */
-    public ServerOptions(
-            boolean rejoin,
-            int verifierThreads,
-            Duration scrub,
-            Consumer<Throwable> onHalt,
-            Optional<Corruption> corruption,
-            Optional<InetSocketAddress> listen,
-            Optional<InetSocketAddress> admin,
-            boolean ownProcess) {
-        this(rejoin, verifierThreads, scrub, onHalt, corruption, listen, admin, ownProcess, 1, 1);
-    }
-
-    /** Creates options that listen on the configured address and serve the admin endpoint only on loopback. */
-    public ServerOptions(
-            boolean rejoin,
-            int verifierThreads,
-            Duration scrub,
-            Consumer<Throwable> onHalt,
-            Optional<Corruption> corruption) {
-        this(rejoin, verifierThreads, scrub, onHalt, corruption, Optional.empty(), Optional.empty(), false);
     }
 
     public ServerOptions withRejoin(boolean other) {
@@ -109,11 +87,6 @@ public record ServerOptions(
         return with(copy -> copy.admin = Optional.of(other));
     }
 
-    /** Returns a copy with the given value of {@link #ownProcess()}. */
-    public ServerOptions withOwnProcess(boolean other) {
-        return with(copy -> copy.ownProcess = other);
-    }
-
     /** Returns a copy with the given number of {@link #networkThreads()}. */
     public ServerOptions withNetworkThreads(int other) {
         return with(copy -> copy.networkThreads = other);
@@ -142,7 +115,6 @@ public record ServerOptions(
                 copy.corruption,
                 copy.listen,
                 copy.admin,
-                copy.ownProcess,
                 copy.networkThreads,
                 copy.replyThreads);
     }
@@ -156,7 +128,6 @@ public record ServerOptions(
         Optional<Corruption> corruption = corruption();
         Optional<InetSocketAddress> listen = listen();
         Optional<InetSocketAddress> admin = admin();
-        boolean ownProcess = ownProcess();
         int networkThreads = networkThreads();
         int replyThreads = replyThreads();
     }

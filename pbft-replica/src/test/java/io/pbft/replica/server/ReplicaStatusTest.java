@@ -30,7 +30,7 @@ class ReplicaStatusTest {
                 .isEqualTo(status);
     }
 
-    /** The record is API, so each further component would leave one more old constructor to maintain. */
+    /** The record is API, so each further component would become API too. */
     @Test
     void statusGainsNoComponent() {
         assertThat(ReplicaStatus.class.getRecordComponents())

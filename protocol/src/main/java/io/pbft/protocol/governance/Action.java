@@ -18,6 +18,8 @@ import java.util.Set;
 import org.jetbrains.annotations.ApiStatus;
 
 /** One step of a {@link Proposal}. Constructors throw {@link IllegalArgumentException} for an invalid value. */
+@ApiStatus.Internal
+@SuppressWarnings("exports")
 public sealed interface Action {
     /** The part of the cluster that an action changes. All actions of a proposal have the same kind. */
     enum Kind {

@@ -29,6 +29,8 @@ import org.jetbrains.annotations.ApiStatus;
  *     and changes to clients or services preserve it
  * @param organizations in ascending order of their IDs
  */
+@ApiStatus.Internal
+@SuppressWarnings("exports")
 public record Charter(Digest id, int threshold, List<Organization> organizations) {
     /** The value for a cluster that administrators govern. */
     public static final Charter NONE = new Charter(Digest.ZERO, 0, List.of());

@@ -15,6 +15,8 @@ import org.jetbrains.annotations.ApiStatus;
  * @param owner the name of the organization that may revoke the client alone, and whose expulsion revokes it. It is
  *     empty for a client that predates the charter, and for an observer that belongs to the consortium
  */
+@ApiStatus.Internal
+@SuppressWarnings("exports")
 public record ClientRecord(PublicKey key, String name, String owner, Rights rights) {
     public ClientRecord {
         Fields.requireOwner(owner);

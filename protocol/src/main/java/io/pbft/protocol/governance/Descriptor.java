@@ -17,8 +17,11 @@ import java.nio.charset.StandardCharsets;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.stream.Stream;
+import org.jetbrains.annotations.ApiStatus;
 
 /** The public keys and addresses with which an organization founds or joins a cluster. */
+@ApiStatus.Internal
+@SuppressWarnings("exports")
 public record Descriptor(String name, PublicKey approvalKey, PublicKey operatorKey, List<Replica> replicas) {
     /** A replica that has no ID yet. */
     public record Replica(String host, int port, PublicKey key) {

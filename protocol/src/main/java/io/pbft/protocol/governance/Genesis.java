@@ -27,6 +27,8 @@ import org.jetbrains.annotations.ApiStatus;
  * Founds a cluster with a charter. The <i>genesis</i> is the configuration of era 0. Its charter ID is a digest of the
  * organizations, threshold, replicas, parameters and service jars, and its cluster ID contains 192 bits of that digest.
  */
+@ApiStatus.Internal
+@SuppressWarnings("exports")
 public final class Genesis {
     private static final byte[] SIGNING_DOMAIN = "pbft.genesis.v1".getBytes(StandardCharsets.US_ASCII);
 

@@ -6,6 +6,7 @@ import io.pbft.protocol.service.Service;
 import io.pbft.protocol.wire.WireReader;
 import io.pbft.protocol.wire.WireWriter;
 import java.util.List;
+import org.jetbrains.annotations.ApiStatus;
 
 /**
  * The limits within which an organization adds clients and rotates their keys without a vote.
@@ -16,6 +17,8 @@ import java.util.List;
  * @param clientsMax the limit on active clients, because each reduces the other clients' share of the result cache
  * @param changesMax the limit on additions and rotations until the grant is set again, because the state retains each
  */
+@ApiStatus.Internal
+@SuppressWarnings("exports")
 public record Grant(
         String organization, List<String> services, Rights rights, long quotaBytes, int clientsMax, int changesMax) {
     /** Denotes the unnamed service, which is the key-value service unless an application embeds the replicas. */

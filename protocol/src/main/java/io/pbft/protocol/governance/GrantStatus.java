@@ -14,6 +14,8 @@ import org.jetbrains.annotations.ApiStatus;
  * @param quotaClient the first client that was added. Its {@link io.pbft.protocol.ClientQuota} is the shared quota, even after
  *     its revocation
  */
+@ApiStatus.Internal
+@SuppressWarnings("exports")
 public record GrantStatus(Grant grant, List<Integer> clients, int changes, Optional<Integer> quotaClient) {
     public GrantStatus {
         clients = List.copyOf(clients);

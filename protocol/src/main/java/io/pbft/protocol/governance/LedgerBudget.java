@@ -12,6 +12,8 @@ import org.jetbrains.annotations.ApiStatus;
  *
  * @param organization the name, or an empty string for the default budget. Its usage is that of the clients without an owner
  */
+@ApiStatus.Internal
+@SuppressWarnings("exports")
 public record LedgerBudget(String organization, long bytesPerDay, long usedBytes) {
     public static final long BYTES_PER_DAY_MIN = 1 << 20;
 

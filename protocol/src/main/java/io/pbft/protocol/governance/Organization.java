@@ -6,6 +6,7 @@ import io.pbft.protocol.Limits;
 import io.pbft.protocol.wire.WireReader;
 import io.pbft.protocol.wire.WireWriter;
 import java.util.List;
+import org.jetbrains.annotations.ApiStatus;
 
 /**
  * A party to a {@link Charter}.
@@ -15,6 +16,8 @@ import java.util.List;
  * @param operatorKey connects to read the configuration and to submit proposals, and cannot approve
  * @param replicas the IDs of the replicas that the organization runs, possibly none
  */
+@ApiStatus.Internal
+@SuppressWarnings("exports")
 public record Organization(int id, String name, PublicKey approvalKey, PublicKey operatorKey, List<Integer> replicas) {
     public Organization {
         Fields.requireRange("organization ID", id, 0, Administrators.MAX - 1);

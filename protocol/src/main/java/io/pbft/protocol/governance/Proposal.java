@@ -25,6 +25,8 @@ import org.jetbrains.annotations.ApiStatus;
  * @param nonce distinguishes proposals with the same content, because each is executed at most once
  * @param expiresMillis the last agreed time at which it can take effect, in milliseconds since 1970
  */
+@ApiStatus.Internal
+@SuppressWarnings("exports")
 public record Proposal(Digest clusterId, Digest charterId, long nonce, long expiresMillis, List<Action> actions) {
     public static final int ACTIONS_MAX = 128;
 

@@ -8,6 +8,7 @@ import io.pbft.protocol.wire.WireWriter;
 import java.util.Collections;
 import java.util.Map;
 import java.util.TreeMap;
+import org.jetbrains.annotations.ApiStatus;
 
 /**
  * An operation with its distributed tracing headers. {@code pbft-micrometer} wraps operations on the client and
@@ -17,6 +18,8 @@ import java.util.TreeMap;
  * 0xF6, count, the name and value of each header, the operation
  * </pre>
  */
+@ApiStatus.Internal
+@SuppressWarnings("exports")
 public record Traced(Map<String, String> headers, Bytes operation) {
     /** No UTF-8 text, JSON document or Protocol Buffers message starts with this byte. */
     private static final byte PREFIX_BYTE = (byte) 0xF6;

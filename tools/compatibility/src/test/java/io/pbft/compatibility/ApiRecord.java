@@ -38,7 +38,7 @@ import org.objectweb.asm.tree.ClassNode;
  * previous baseline, including the types and members that have since been marked as internal.
  */
 final class ApiRecord {
-    private static final Release PREVIOUS = Collections.max(EnumSet.complementOf(EnumSet.of(Release.CURRENT)));
+    static final Release PREVIOUS = Collections.max(EnumSet.complementOf(EnumSet.of(Release.CURRENT)));
 
     /** The baseline of the previous release. */
     static final Path BASELINE =

@@ -19,6 +19,7 @@ import java.util.TreeSet;
 import java.util.function.Consumer;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
+import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
 import org.objectweb.asm.Opcodes;
@@ -52,7 +53,7 @@ class ApiTest {
     /** An entry that is misspelled, or whose module is not on the class path, would never reach a baseline. */
     @Test
     void everyListedPackageExists() throws IOException {
-        Set<String> found = ApiRecord.promised(ApiRecord.todaysClasses());
+        Set<String> found = ApiRecord.promised(ApiRecord.unmarkApiForJars(ApiRecord.todaysClasses(), ApiRecord.baseline()));
         for (String name : PublicApi.PACKAGES) {
             assertThat(found).as(name).anyMatch(type -> type.matches(Pattern.quote(name) + "\\.[^.]+"));
         }
@@ -96,12 +97,14 @@ class ApiTest {
     }
 
     @Test
-    void documentationListsTheCheckedPackages() throws IOException {
+    void documentationListsThePackagesThatHaveApi() throws IOException {
+        Set<String> packages = ApiRecord.promised(ApiRecord.todaysClasses()).stream()
+.map(type -> type.substring(0, type.lastIndexOf('.'))).collect(Collectors.toSet());
         assertThat(Files.readAllLines(Path.of("../..", "docs", "reference", "compatibility.md")).stream()
                         .map(ROW::matcher)
                         .filter(Matcher::find)
                         .map(row -> row.group("package")))
-                .containsExactlyInAnyOrderElementsOf(PublicApi.PACKAGES);
+                .containsExactlyInAnyOrderElementsOf(packages);
     }
 
     @Test

@@ -9,6 +9,7 @@ import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.security.MessageDigest;
+import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.TreeSet;
@@ -58,10 +59,13 @@ class NewApiTest {
         return names;
     }
 
-    /** A jar that used newer API would fail on a replica of the previous release, although both builds support its level. */
+    /** A jar that used newer API would fail on a replica of the previous release, unless a new level hides that API. */
     @Test
     void apiForJarsGrowsOnlyWithAFeatureLevel() throws IOException {
-        assertThat(addedApiForJars()).isEmpty();
+        List<String> hidden = FeatureLevel.NEWEST > ApiRecord.PREVIOUS.generation()
+                ? Files.readAllLines(DIRECTORY.resolve("new-api-" + FeatureLevel.NEWEST + ".txt"))
+                : List.of();
+        assertThat(addedApiForJars()).containsExactlyElementsOf(hidden);
     }
 
     @Test

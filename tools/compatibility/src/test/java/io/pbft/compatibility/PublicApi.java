@@ -17,7 +17,7 @@ final class PublicApi {
     /** The descriptor of the mark. */
     static final String INTERNAL = Type.getDescriptor(ApiStatus.Internal.class);
 
-    /** {@code docs/reference/compatibility.md} has the same list. */
+    /** The packages that have API, or had API to which a stored jar can still link. */
     static final Set<String> PACKAGES = Set.of(
             "io.pbft.checkpoint",
             "io.pbft.client",

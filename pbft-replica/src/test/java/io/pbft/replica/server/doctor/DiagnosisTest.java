@@ -7,6 +7,7 @@ import io.pbft.crypto.Digest;
 import io.pbft.crypto.Ed25519;
 import io.pbft.protocol.ClusterConfig;
 import io.pbft.protocol.ProtocolParameters;
+import io.pbft.protocol.membership.ServiceReport;
 import io.pbft.replica.TransferReport;
 import io.pbft.replica.core.Concern;
 import io.pbft.replica.server.DiskStatus;
@@ -66,7 +67,7 @@ class DiagnosisTest {
             @Nullable String halted) {
         return new ReplicaStatus(
                 id, 1, "backup", state, view, 10, 0, "00", 10, 0, 0, 0, connected, 1, Map.of(), Map.of(), Map.of(),
-                disk, transfer, halted);
+                disk, transfer, Map.of(), halted, List.of(), 0, null, ServiceReport.NONE, null);
     }
 
     private List<String> said() {
@@ -250,7 +251,7 @@ class DiagnosisTest {
                     null,
                     others,
                     null,
-                    List.of());
+                    List.of(), 0, null, ServiceReport.NONE, null);
             return sighting(status, 0, 1L << 40);
         });
         assertThat(said()).containsExactly("Replica 2 runs with a different cluster.json.");
@@ -283,7 +284,7 @@ class DiagnosisTest {
                 null,
                 Map.of(),
                 null,
-                concerns);
+                concerns, 0, null, ServiceReport.NONE, null);
         return sighting(status, 0, 1L << 40);
     }
 

@@ -3,6 +3,7 @@ package io.pbft.replica.server.status;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.pbft.protocol.Quorum;
+import io.pbft.protocol.membership.ServiceReport;
 import io.pbft.replica.server.DiskStatus;
 import io.pbft.replica.server.NewCluster;
 import io.pbft.replica.server.ReplicaStatus;
@@ -28,7 +29,7 @@ class ReadinessTest {
         DiskStatus disk = new DiskStatus(0, 0, 0, List.of());
         return new ReplicaStatus(
                 0, 1, "backup", state, 2, executed, 0, "00", 0, 0, 0, 0, others, 1, Map.of(), Map.of(), Map.of(), disk,
-                null, null);
+                null, Map.of(), null, List.of(), 0, null, ServiceReport.NONE, null);
     }
 
     private static List<ReplicaStatus> others(long... executed) {
@@ -71,8 +72,8 @@ class ReadinessTest {
                 Map.of(),
                 Map.of(),
                 new DiskStatus(0, 0, 0, List.of()),
-                null,
-                null);
+                null, Map.of(),
+                null, List.of(), 0, null, ServiceReport.NONE, null);
         assertThat(Readiness.notReadyReason(quorum, behind, others(10, 10, 10), true))
                 .isEqualTo("it is in view 1, and its peers are in view 2");
     }

@@ -3,6 +3,7 @@ package io.pbft.replica.server.status;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.pbft.protocol.membership.ServiceReport;
 import io.pbft.replica.server.DiskStatus;
 import io.pbft.replica.server.NewCluster;
 import io.pbft.replica.server.RecordingClientConnection;
@@ -23,7 +24,7 @@ class StatusRateLimiterTest {
         DiskStatus disk = new DiskStatus(0, 0, 0, List.of());
         return new ReplicaStatus(
                 0, 1, "backup", "NORMAL", 2, 64, 0, "00", 0, 0, 0, 0, List.of(), 1, Map.of(), Map.of(), Map.of(), disk,
-                null, null);
+                null, Map.of(), null, List.of(), 0, null, ServiceReport.NONE, null);
     }
 
     private long nanosPerAnswer;

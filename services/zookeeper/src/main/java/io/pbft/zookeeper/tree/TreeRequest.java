@@ -11,6 +11,7 @@ import io.pbft.zookeeper.tree.internal.TreeLog;
 import io.pbft.zookeeper.tree.internal.TreeResult;
 import java.util.ArrayList;
 import java.util.List;
+import org.jetbrains.annotations.ApiStatus;
 
 /**
  * A request from a front end to the replicas. {@link Entries} and {@link Log} are queries, and all other requests must
@@ -21,17 +22,25 @@ public sealed interface TreeRequest {
     String SERVICE = "zookeeper";
 
     /** The maximum {@linkplain #sizeOf size} of a write that is sent in one operation. */
+    @ApiStatus.Internal
+    @SuppressWarnings("exports")
     int WRITE_BYTES_MAX = 250_000;
 
     /**
      * The maximum size of a write that is uploaded in parts. It allows for a full ZooKeeper packet and the caller's
      * identities.
      */
+    @ApiStatus.Internal
+    @SuppressWarnings("exports")
     int LARGE_BYTES_MAX = (1 << 20) + (16 << 10);
 
+    @ApiStatus.Internal
+    @SuppressWarnings("exports")
     int WRITES_MAX = 1_000;
 
     /** Executes writes in the given order. The result is a {@link TreeResult.WriteResult}. */
+    @ApiStatus.Internal
+    @SuppressWarnings("exports")
     record Writes(long speaker, List<SessionWrite> writes) implements TreeRequest {}
 
     /**
@@ -40,9 +49,13 @@ public sealed interface TreeRequest {
      *
      * @param part the index of the part, starting at 0
      */
+    @ApiStatus.Internal
+    @SuppressWarnings("exports")
     record Part(long speaker, int part, Bytes content) implements TreeRequest {}
 
     /** Executes the write whose parts have been uploaded. The result is a {@link TreeResult.WriteResult}. */
+    @ApiStatus.Internal
+    @SuppressWarnings("exports")
     record Whole(long speaker, int parts) implements TreeRequest {}
 
     /**
@@ -50,9 +63,13 @@ public sealed interface TreeRequest {
      *
      * @param clockMillis the front end's monotonic clock, which has an arbitrary origin
      */
+    @ApiStatus.Internal
+    @SuppressWarnings("exports")
     record Beat(long speaker, long clockMillis) implements TreeRequest {}
 
     /** Reads the state, except for the event log, starting at a key. The result is a {@link TreeResult.Page}. */
+    @ApiStatus.Internal
+    @SuppressWarnings("exports")
     record Entries(Bytes from) implements TreeRequest {}
 
     /**
@@ -61,6 +78,8 @@ public sealed interface TreeRequest {
      * @param block the block of events at which to start
      * @param part the entry within that block at which to start
      */
+    @ApiStatus.Internal
+    @SuppressWarnings("exports")
     record Log(long block, int part) implements TreeRequest {}
 
     /**
@@ -70,9 +89,13 @@ public sealed interface TreeRequest {
      * @param turn the session's reconnect counter at the time of the request
      * @param ids the identities of the ZooKeeper client
      */
+    @ApiStatus.Internal
+    @SuppressWarnings("exports")
     record SessionWrite(long number, long session, int turn, List<Id> ids, Write write) {}
 
     /** Returns the encoded size of a write in bytes. */
+    @ApiStatus.Internal
+    @SuppressWarnings("exports")
     static int sizeOf(SessionWrite write) {
         WireWriter out = new WireWriter();
         TreeCodec.put(out, write);
@@ -80,12 +103,16 @@ public sealed interface TreeRequest {
     }
 
     /** Encodes a write for an upload in parts. */
+    @ApiStatus.Internal
+    @SuppressWarnings("exports")
     static Bytes encode(SessionWrite write) {
         WireWriter out = new WireWriter();
         TreeCodec.put(out, write);
         return out.toBytes();
     }
 
+    @ApiStatus.Internal
+    @SuppressWarnings("exports")
     default Bytes encode() {
         WireWriter out = new WireWriter();
         if (this instanceof Writes writes) {
@@ -118,6 +145,8 @@ public sealed interface TreeRequest {
     }
 
     /** @throws MalformedMessage if the payload is not a valid request */
+    @ApiStatus.Internal
+    @SuppressWarnings("exports")
     static TreeRequest decode(Bytes payload) {
         WireReader in = new WireReader(payload);
         TreeRequest request = switch (in.u8("kind of request", 5)) {
