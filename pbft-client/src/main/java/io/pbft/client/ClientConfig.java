@@ -17,6 +17,7 @@ import java.time.Duration;
 import java.util.OptionalInt;
 import java.util.concurrent.Executor;
 import java.util.function.Consumer;
+import org.jetbrains.annotations.ApiStatus;
 
 /**
  * The cluster, identity and limits of a {@link PbftClient}. Instances are immutable; the {@code with} methods return
@@ -80,6 +81,8 @@ public record ClientConfig(
         static final SignatureScheme SCHEME = Ed25519.accelerated();
     }
 
+    @ApiStatus.Internal
+    @SuppressWarnings("exports")
     public ClientConfig {
         require(outstandingMax >= 1 && outstandingMax <= 1 << 20, "outstandingMax", "1 to 1048576", outstandingMax);
         require(
@@ -112,59 +115,6 @@ public record ClientConfig(
         }
     }
 
-    /** Creates a configuration that trusts no single replica. */
-    public ClientConfig(
-            ClusterConfig cluster,
-            int clientId,
-            Bytes privateKey,
-            int outstandingMax,
-            int outstandingBytesMax,
-            WhenFull whenFull,
-            Duration deadline,
-            Duration closeTimeout,
-            Executor callbacks,
-            CallListener listener,
-            int spreadBytes) {
-        this(
-                cluster,
-                clientId,
-                privateKey,
-                outstandingMax,
-                outstandingBytesMax,
-                whenFull,
-                deadline,
-                closeTimeout,
-                callbacks,
-                listener,
-                spreadBytes,
-                OptionalInt.empty());
-    }
-
-    /** Creates a configuration with {@link CallListener#NONE}. See also {@link #of} and {@link #fromDirectory}. */
-    public ClientConfig(
-            ClusterConfig cluster,
-            int clientId,
-            Bytes privateKey,
-            int outstandingMax,
-            int outstandingBytesMax,
-            WhenFull whenFull,
-            Duration deadline,
-            Duration closeTimeout,
-            Executor callbacks) {
-        this(
-                cluster,
-                clientId,
-                privateKey,
-                outstandingMax,
-                outstandingBytesMax,
-                whenFull,
-                deadline,
-                closeTimeout,
-                callbacks,
-                CallListener.NONE,
-                0);
-    }
-
     /** Creates a configuration with the default limits. */
     public static ClientConfig of(ClusterConfig cluster, int clientId, Bytes privateKey) {
         return new ClientConfig(
@@ -176,7 +126,7 @@ public record ClientConfig(
                 WhenFull.WAIT,
                 DEADLINE,
                 CLOSE_TIMEOUT,
-                CallbackPool.SHARED);
+                CallbackPool.SHARED, CallListener.NONE, 0, OptionalInt.empty());
     }
 
     /**

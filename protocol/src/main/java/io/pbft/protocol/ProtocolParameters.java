@@ -1,6 +1,7 @@
 package io.pbft.protocol;
 
 import io.pbft.protocol.check.RangeCheck;
+import org.jetbrains.annotations.ApiStatus;
 
 /**
  * The tunable protocol parameters, which must be equal on all replicas of a cluster. Times are in milliseconds.
@@ -75,11 +76,13 @@ public record ProtocolParameters(
 
     /** The values for parameters that {@code cluster.json} omits. Events are off, because older clusters have none. */
     public static final ProtocolParameters DEFAULT = new ProtocolParameters(
-            64, 256, 8, 2_000, 1 << 20, 10, 1_000, 150, 4_000, 1_000, 60_000, 200, 10_000, 4_096, 16, 64 << 20);
+            64, 256, 8, 2_000, 1 << 20, 10, 1_000, 150, 4_000, 1_000, 60_000, 200, 10_000, 4_096, 16, 64 << 20, 0, 0, NO_PREFERRED_PRIMARY);
 
     /** The parameters of a new cluster: the defaults, plus capacity for about 100,000 events of 100 bytes. */
     public static final ProtocolParameters NEW_CLUSTER = DEFAULT.withEventBytesMax(16 << 20);
 
+    @ApiStatus.Internal
+    @SuppressWarnings("exports")
     public ProtocolParameters {
         RangeCheck.check("checkpointInterval", checkpointInterval, 1, Limits.WINDOW_MAX / 2);
         RangeCheck.check("window", window, 2 * checkpointInterval, Limits.WINDOW_MAX);
@@ -100,85 +103,6 @@ public record ProtocolParameters(
         RangeCheck.check("eventBytesMax", eventBytesMax, 0, Limits.KEPT_EVENT_BYTES_MAX);
         RangeCheck.check("ledger", ledger, 0, 1);
         RangeCheck.check("preferredPrimary", preferredPrimary, 0, 255);
-    }
-
-    /** Creates parameters for a cluster without a ledger or a preferred primary. */
-    public ProtocolParameters(
-            int checkpointInterval,
-            int window,
-            int pipelineDepth,
-            int batchOperationsMax,
-            int batchBytesMax,
-            int tickMillis,
-            int requestTimeoutMillis,
-            int disconnectedTimeoutMillis,
-            int fairnessTimeoutMillis,
-            int viewChangeTimeoutMillis,
-            int viewChangeTimeoutMaxMillis,
-            int statusIntervalMillis,
-            int clockSkewMillis,
-            int sessionWindow,
-            int sessionsPerClient,
-            int resultBytesMax,
-            int eventBytesMax) {
-        this(
-                checkpointInterval,
-                window,
-                pipelineDepth,
-                batchOperationsMax,
-                batchBytesMax,
-                tickMillis,
-                requestTimeoutMillis,
-                disconnectedTimeoutMillis,
-                fairnessTimeoutMillis,
-                viewChangeTimeoutMillis,
-                viewChangeTimeoutMaxMillis,
-                statusIntervalMillis,
-                clockSkewMillis,
-                sessionWindow,
-                sessionsPerClient,
-                resultBytesMax,
-                eventBytesMax,
-                0,
-                NO_PREFERRED_PRIMARY);
-    }
-
-    /** Creates parameters for a cluster that retains no events. */
-    public ProtocolParameters(
-            int checkpointInterval,
-            int window,
-            int pipelineDepth,
-            int batchOperationsMax,
-            int batchBytesMax,
-            int tickMillis,
-            int requestTimeoutMillis,
-            int disconnectedTimeoutMillis,
-            int fairnessTimeoutMillis,
-            int viewChangeTimeoutMillis,
-            int viewChangeTimeoutMaxMillis,
-            int statusIntervalMillis,
-            int clockSkewMillis,
-            int sessionWindow,
-            int sessionsPerClient,
-            int resultBytesMax) {
-        this(
-                checkpointInterval,
-                window,
-                pipelineDepth,
-                batchOperationsMax,
-                batchBytesMax,
-                tickMillis,
-                requestTimeoutMillis,
-                disconnectedTimeoutMillis,
-                fairnessTimeoutMillis,
-                viewChangeTimeoutMillis,
-                viewChangeTimeoutMaxMillis,
-                statusIntervalMillis,
-                clockSkewMillis,
-                sessionWindow,
-                sessionsPerClient,
-                resultBytesMax,
-                0);
     }
 
     /** Returns a copy with a different limit on retained events. A limit of 0 disables retention. */

@@ -90,7 +90,7 @@ public final class ScalingMeasurement {
                 p.clockSkewMillis(),
                 p.sessionWindow(),
                 p.sessionsPerClient(),
-                p.resultBytesMax());
+                p.resultBytesMax(), 0, 0, ProtocolParameters.NO_PREFERRED_PRIMARY);
     }
 
     private static Row row(SimResult result, int batch) {
