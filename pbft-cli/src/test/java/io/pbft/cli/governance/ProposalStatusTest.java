@@ -45,7 +45,8 @@ class ProposalStatusTest {
     static void found(@TempDir Path temp) throws Exception {
         cluster = new FourFounders(
                 temp,
-                "--threshold 1 --accept-risks --parameter ledger=1 --parameter checkpointInterval=8 --parameter window=32");
+                "--threshold 1 --accept-risks --parameter ledger=1"
+ + " --parameter checkpointInterval=8 --parameter window=32");
         orgs = cluster.orgs;
     }
 

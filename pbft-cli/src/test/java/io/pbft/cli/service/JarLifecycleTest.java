@@ -89,19 +89,7 @@ class JarLifecycleTest {
         found(first, true);
         assertThat(call()).isEqualTo("one");
 
-        Map<String, String> entries = TestJars.pinnedEntries(2, "native");
-        entries.put("libfast.so", "");
-        Path doubtful = TestJars.write(temp.resolve("native.jar"), entries);
-        assertThat(CommandRun.of(
-                                "service",
-                                "activate",
-                                "--dir",
-                                a,
-                                doubtful,
-                                "--propose",
-                                temp.resolve("native.proposal"))
-                        .err())
-                .contains("Note: native.jar: libfast.so: native code");
+        assertProposalNotesNativeCode(a);
 
         Path proposal =
                 propose("service", "activate", second, "--no-confirm-outcomes", "--accept-risks", "--min-steps=65536");
@@ -153,6 +141,22 @@ class JarLifecycleTest {
                 .contains("cannot check", "version 2", TestJars.sha256(second))
                 .doesNotContain("wrong");
         assertReplays(a, first.getParent(), second);
+    }
+
+    private void assertProposalNotesNativeCode(Path a) throws IOException {
+        Map<String, String> entries = TestJars.pinnedEntries(2, "native");
+        entries.put("libfast.so", "");
+        Path doubtful = TestJars.write(temp.resolve("native.jar"), entries);
+        assertThat(CommandRun.of(
+                                "service",
+                                "activate",
+                                "--dir",
+                                a,
+                                doubtful,
+                                "--propose",
+                                temp.resolve("native.proposal"))
+                        .err())
+                .contains("Note: native.jar: libfast.so: native code");
     }
 
     @Test

@@ -41,7 +41,8 @@ final class AttackLoader extends ClassLoader implements Consumer<String> {
             "java/lang/Thread.(<init>|start\\w*|ofPlatform|ofVirtual)"
                     + "|java/util/(Timer.<init>|(Arrays|stream/\\w+).parallel\\w*)|.*\\.parallelStream"
                     + "|java/util/concurrent/(Executors.new\\w+|Completable\\w+.(\\w+Async|\\w+Executor|\\w+Timeout)"
-                    + "|CompletionStage.\\w+Async|(ForkJoin|Recursive|CountedCompleter|SubmissionPublisher|\\w*ThreadPool).*)");
+                    + "|CompletionStage.\\w+Async"
+ + "|(ForkJoin|Recursive|CountedCompleter|SubmissionPublisher|\\w*ThreadPool).*)");
 
     private static final String API_PACKAGE = "io/pbft/simulator/adversary/";
     private static final String NAME = "attack";
