@@ -87,19 +87,20 @@ public final class DataRisks {
         List<Integer> remaining = cluster.era().members().ids().stream()
                 .filter(id -> !leaving.contains(id))
                 .toList();
-        Map<Integer, ReplicaSummary> reports = probe.apply(cluster);
-        long position = reports.values().stream()
-                .flatMap(report -> report.ledger().stream())
-                .map(ReplicaSummary.Ledger::entries)
-                .sorted(Comparator.reverseOrder())
-                .skip(needed - 1)
-                .findFirst()
-                .orElse(0L);
         PollingBackoff poll = new PollingBackoff("interrupted while checking the ledgers. Nothing was changed");
-        List<String> deficits = deficits(remaining, reports, position);
-        while (remaining.size() - deficits.size() < needed && poll.awaitNextAttempt(CATCH_UP_TIMEOUT)) {
-            deficits = deficits(remaining, probe.apply(cluster), position);
-        }
+        Optional<Long> position = Optional.empty();
+        List<String> deficits;
+        do {
+            Map<Integer, ReplicaSummary> reports = probe.apply(cluster);
+            // While the position is unknown, too few replicas report a ledger for the check to pass.
+            position = position.or(() -> reports.values().stream()
+                    .flatMap(report -> report.ledger().stream())
+                    .map(ReplicaSummary.Ledger::entries)
+                    .sorted(Comparator.reverseOrder())
+                    .skip(needed - 1)
+                    .findFirst());
+            deficits = deficits(remaining, reports, position.orElse(0L));
+        } while (remaining.size() - deficits.size() < needed && poll.awaitNextAttempt(CATCH_UP_TIMEOUT));
         deficits.forEach(deficit -> notes.accept(deficit + ". Keep the data directory of " + members
                 + " until you have verified a complete copy of the ledger elsewhere."));
         return remaining.size() - deficits.size() >= needed

@@ -42,6 +42,13 @@ class DataRisksTest {
     }
 
     @Test
+    void positionComesFromTheFirstProbeThatEnoughReplicasAnswer() {
+        assertThat(risks(List.of(List.of(100L), List.of(100L, 40L, 40L, 100L), List.of(100L, 100L, 40L, 100L))))
+                .isEmpty();
+        assertThat(probes).isEqualTo(3);
+    }
+
+    @Test
     void oneReplicaCanNeitherInflateThePositionNorWithholdTheQuorum() {
         assertThat(risks(List.of(List.of(100L, 100L, 100L, Long.MAX_VALUE)))).isEmpty();
         assertThat(risks(List.of(List.of(0L, 100L, 100L, 100L)))).isEmpty();
