@@ -262,7 +262,9 @@ class LauncherTest {
         assertThat(run(Path.of("env"), "LC_ALL=POSIX", pbft).out()).isEqualTo("C.UTF-8\n");
         assertThat(run(Path.of("env"), "LC_ALL=de_DE", pbft).out()).isEqualTo("de_DE\n");
         String withUmlaut = "exec \"$0\" client add --prefix \"$(printf 'm\\303\\274ller/')\"";
-        assertThat(run(Path.of("env"), "LC_ALL=xx_XX.UTF-8", "sh", "-c", withUmlaut, pbft).out()).isEqualTo("C.UTF-8\n");
+        assertThat(run(Path.of("env"), "LC_ALL=xx_XX.UTF-8", "sh", "-c", withUmlaut, pbft)
+                        .out())
+                .isEqualTo("C.UTF-8\n");
     }
 
     @Test

@@ -126,7 +126,10 @@ public record ClientConfig(
                 WhenFull.WAIT,
                 DEADLINE,
                 CLOSE_TIMEOUT,
-                CallbackPool.SHARED, CallListener.NONE, 0, OptionalInt.empty());
+                CallbackPool.SHARED,
+                CallListener.NONE,
+                0,
+                OptionalInt.empty());
     }
 
     /**

@@ -76,7 +76,25 @@ public record ProtocolParameters(
 
     /** The values for parameters that {@code cluster.json} omits. Events are off, because older clusters have none. */
     public static final ProtocolParameters DEFAULT = new ProtocolParameters(
-            64, 256, 8, 2_000, 1 << 20, 10, 1_000, 150, 4_000, 1_000, 60_000, 200, 10_000, 4_096, 16, 64 << 20, 0, 0, NO_PREFERRED_PRIMARY);
+            64,
+            256,
+            8,
+            2_000,
+            1 << 20,
+            10,
+            1_000,
+            150,
+            4_000,
+            1_000,
+            60_000,
+            200,
+            10_000,
+            4_096,
+            16,
+            64 << 20,
+            0,
+            0,
+            NO_PREFERRED_PRIMARY);
 
     /** The parameters of a new cluster: the defaults, plus capacity for about 100,000 events of 100 bytes. */
     public static final ProtocolParameters NEW_CLUSTER = DEFAULT.withEventBytesMax(16 << 20);

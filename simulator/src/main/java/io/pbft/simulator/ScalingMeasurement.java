@@ -90,7 +90,10 @@ public final class ScalingMeasurement {
                 p.clockSkewMillis(),
                 p.sessionWindow(),
                 p.sessionsPerClient(),
-                p.resultBytesMax(), 0, 0, ProtocolParameters.NO_PREFERRED_PRIMARY);
+                p.resultBytesMax(),
+                0,
+                0,
+                ProtocolParameters.NO_PREFERRED_PRIMARY);
     }
 
     private static Row row(SimResult result, int batch) {

@@ -370,8 +370,26 @@ public record SimOptions(
     }
 
     /** The default parameters of a simulated cluster. Small windows and short timeouts make rare events frequent. */
-    public static final ProtocolParameters DEFAULT_PARAMETERS =
-            new ProtocolParameters(8, 32, 4, 16, 1 << 16, 10, 300, 100, 1_200, 300, 4_000, 100, 2_000, 64, 8, 1 << 20, 0, 0, ProtocolParameters.NO_PREFERRED_PRIMARY);
+    public static final ProtocolParameters DEFAULT_PARAMETERS = new ProtocolParameters(
+            8,
+            32,
+            4,
+            16,
+            1 << 16,
+            10,
+            300,
+            100,
+            1_200,
+            300,
+            4_000,
+            100,
+            2_000,
+            64,
+            8,
+            1 << 20,
+            0,
+            0,
+            ProtocolParameters.NO_PREFERRED_PRIMARY);
 
     /** Builds {@link SimOptions}. Not thread-safe. */
     public static final class Builder {

@@ -240,7 +240,11 @@ final class SimulatedDoctor implements Simulation.Operator {
                 null,
                 configurations,
                 null,
-                concerns, 0, null, ServiceReport.NONE, null);
+                concerns,
+                0,
+                null,
+                ServiceReport.NONE,
+                null);
         VoteReport.Result result = random.nextBoolean() ? VoteReport.Result.MISSING : VoteReport.Result.DIFFERED;
         return result(status, claim(victims, result), evidence, random.nextInt(3) * 3_600_000L - 3_600_000L);
     }

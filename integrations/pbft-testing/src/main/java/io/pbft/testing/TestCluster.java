@@ -1,5 +1,6 @@
 package io.pbft.testing;
 
+import io.pbft.checkpoint.io.Directories;
 import io.pbft.client.ClientConfig;
 import io.pbft.client.PbftClient;
 import io.pbft.client.admin.AdminClient;
@@ -33,7 +34,6 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
-import java.util.Comparator;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
@@ -42,7 +42,6 @@ import java.util.TreeSet;
 import java.util.function.Function;
 import java.util.function.Supplier;
 import java.util.stream.IntStream;
-import java.util.stream.Stream;
 import org.jetbrains.annotations.ApiStatus;
 import org.jspecify.annotations.Nullable;
 
@@ -438,10 +437,8 @@ public final class TestCluster implements AutoCloseable {
         for (int id = 0; id < servers.size(); id++) {
             stop(id);
         }
-        try (Stream<Path> files = Files.walk(directory)) {
-            for (Path path : files.sorted(Comparator.reverseOrder()).toList()) {
-                Files.delete(path);
-            }
+        try {
+            Directories.delete(directory);
         } catch (IOException e) {
             throw new UncheckedIOException(e);
         }

@@ -73,7 +73,7 @@ public final class StartGuard {
         return reports.stream().filter(statement).count() >= cluster.quorum().weak();
     }
 
-    /** Ignores the releases that report no votes, because some of them count this query as the replica's connection. */
+    /** Ignores a report without votes, which only a faulty peer sends. */
     private boolean hasSeenReplica(HealthReport report) {
         VoteReport votes = report.votes();
         return votes != null

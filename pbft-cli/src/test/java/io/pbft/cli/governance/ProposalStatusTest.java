@@ -46,7 +46,7 @@ class ProposalStatusTest {
         cluster = new FourFounders(
                 temp,
                 "--threshold 1 --accept-risks --parameter ledger=1"
- + " --parameter checkpointInterval=8 --parameter window=32");
+                        + " --parameter checkpointInterval=8 --parameter window=32");
         orgs = cluster.orgs;
     }
 

@@ -36,7 +36,15 @@ import org.junit.jupiter.params.provider.MethodSource;
 @ParameterizedClass
 @MethodSource("recordings")
 class ReleasedOrdersTest {
-    record Recording(String archive, int firstPort, String payer, int checkpoint, String stateRoot, int lastSeq, int backupSeq, int backupEntries) {}
+    record Recording(
+            String archive,
+            int firstPort,
+            String payer,
+            int checkpoint,
+            String stateRoot,
+            int lastSeq,
+            int backupSeq,
+            int backupEntries) {}
 
     static List<Recording> recordings() {
         return List.of(
@@ -104,7 +112,8 @@ class ReleasedOrdersTest {
                 .containsEntry("calls", "x".repeat(32))
                 .containsEntry("version-1", environment)
                 .containsEntry("last-before-kill", environment);
-        assertThat(call("\"OfPayer\",\"payer\":\"" + recording.payer() + "\"").asInt()).isEqualTo(400);
+        assertThat(call("\"OfPayer\",\"payer\":\"" + recording.payer() + "\"").asInt())
+                .isEqualTo(400);
         assertThat(call("\"Describe\",\"id\":\"new\"").path("text").asText()).isEqualTo(environment);
 
         // A backup makes the replicas certify a new head.

@@ -51,9 +51,12 @@ class ReleasedPlainAndUpgradedTest {
         }
         replicas.awaitEra(0);
         run("put", "--dir", dir, "--client", 2, "--timeout=120", "bill/2", "open");
-        assertThat(CommandRun.of("put", "--dir", dir, "--client", 2, "greeting", "forged").exit()).isNotZero();
+        assertThat(CommandRun.of("put", "--dir", dir, "--client", 2, "greeting", "forged")
+                        .exit())
+                .isNotZero();
         assertThat(ReleasedDataTest.entries(run("export", "--dir", dir)))
-                .isEqualTo(Map.of("greeting", "größe #1 鍵", "bill/1", "paid", "bill/2", "open", "last-before-kill", "iota"));
+                .isEqualTo(Map.of(
+                        "greeting", "größe #1 鍵", "bill/1", "paid", "bill/2", "open", "last-before-kill", "iota"));
     }
 
     @Test

@@ -43,7 +43,8 @@ public record ServerOptions(
      * The defaults. A machine with up to two CPUs has no verifier threads. A larger machine has a verifier thread for
      * every two CPUs, but at least two, a network thread for every four CPUs and a reply thread for every eight.
      */
-    public static final ServerOptions DEFAULT = new ServerOptions(false, 0, SCRUB, cause -> {}, Optional.empty(), Optional.empty(), Optional.empty(), 1, 1)
+    public static final ServerOptions DEFAULT = new ServerOptions(
+                    false, 0, SCRUB, cause -> {}, Optional.empty(), Optional.empty(), Optional.empty(), 1, 1)
             .withThreadsFor(Runtime.getRuntime().availableProcessors());
 
     @ApiStatus.Internal

@@ -189,7 +189,25 @@ class BoundsTest {
         CoreHarness other = new CoreHarness(
                 4,
                 new ProtocolParameters(
-                        4, 12, 12, 100, 1 << 20, 10, 500, 100, 2_000, 500, 8_000, 100, 5_000, 64, 4, 1 << 20, 0, 0, ProtocolParameters.NO_PREFERRED_PRIMARY));
+                        4,
+                        12,
+                        12,
+                        100,
+                        1 << 20,
+                        10,
+                        500,
+                        100,
+                        2_000,
+                        500,
+                        8_000,
+                        100,
+                        5_000,
+                        64,
+                        4,
+                        1 << 20,
+                        0,
+                        0,
+                        ProtocolParameters.NO_PREFERRED_PRIMARY));
         other.holdSnapshots = true;
         other.link = letter -> letter.from().isClient();
         CheckpointCertificate stable = other.checkpointCertificate(4, Digest.of(Bytes.utf8("at 4")));

@@ -102,7 +102,10 @@ public final class CoreHarness {
                 5_000,
                 64,
                 4,
-                resultBytesMax, 0, 0, ProtocolParameters.NO_PREFERRED_PRIMARY);
+                resultBytesMax,
+                0,
+                0,
+                ProtocolParameters.NO_PREFERRED_PRIMARY);
     }
 
     /** A message with its sender and recipient. */

@@ -17,7 +17,25 @@ import org.junit.jupiter.params.provider.ValueSource;
  */
 class StateSplitWalkTest {
     private static final ProtocolParameters PARAMETERS = new ProtocolParameters(
-            32, 128, 4, 100, 1 << 20, 10, 500, 100, 2_000, 500, 8_000, 100, 5_000, 64, 4, 1 << 20, 0, 0, ProtocolParameters.NO_PREFERRED_PRIMARY);
+            32,
+            128,
+            4,
+            100,
+            1 << 20,
+            10,
+            500,
+            100,
+            2_000,
+            500,
+            8_000,
+            100,
+            5_000,
+            64,
+            4,
+            1 << 20,
+            0,
+            0,
+            ProtocolParameters.NO_PREFERRED_PRIMARY);
 
     /** One random scenario, which its seed determines. */
     private static final class Walk {

@@ -45,7 +45,25 @@ public final class TestCluster implements AutoCloseable {
 
     /** Parameters with a checkpoint every 8 sequence numbers. */
     private static final ProtocolParameters PARAMETERS = new ProtocolParameters(
-            8, 16, 8, 2_000, 1 << 20, 10, 1_000, 150, 4_000, 1_000, 60_000, 200, 10_000, 4_096, 16, 64 << 20, 0, 0, ProtocolParameters.NO_PREFERRED_PRIMARY);
+            8,
+            16,
+            8,
+            2_000,
+            1 << 20,
+            10,
+            1_000,
+            150,
+            4_000,
+            1_000,
+            60_000,
+            200,
+            10_000,
+            4_096,
+            16,
+            64 << 20,
+            0,
+            0,
+            ProtocolParameters.NO_PREFERRED_PRIMARY);
 
     private static final int SECONDS_MAX = 60;
 

@@ -37,12 +37,12 @@ final class AttackLoader extends ClassLoader implements Consumer<String> {
     private static final Pattern EXIT_METHODS = Pattern.compile("java/lang/(System|Runtime).(exit|halt)");
 
     /** Includes constructors, because every subclass calls one, whereas its other calls name only the subclass. */
-    private static final Pattern THREAD_METHODS = Pattern.compile(
-            "java/lang/Thread.(<init>|start\\w*|ofPlatform|ofVirtual)"
+    private static final Pattern THREAD_METHODS =
+            Pattern.compile("java/lang/Thread.(<init>|start\\w*|ofPlatform|ofVirtual)"
                     + "|java/util/(Timer.<init>|(Arrays|stream/\\w+).parallel\\w*)|.*\\.parallelStream"
                     + "|java/util/concurrent/(Executors.new\\w+|Completable\\w+.(\\w+Async|\\w+Executor|\\w+Timeout)"
                     + "|CompletionStage.\\w+Async"
- + "|(ForkJoin|Recursive|CountedCompleter|SubmissionPublisher|\\w*ThreadPool).*)");
+                    + "|(ForkJoin|Recursive|CountedCompleter|SubmissionPublisher|\\w*ThreadPool).*)");
 
     private static final String API_PACKAGE = "io/pbft/simulator/adversary/";
     private static final String NAME = "attack";

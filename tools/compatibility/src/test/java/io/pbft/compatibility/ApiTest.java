@@ -53,7 +53,8 @@ class ApiTest {
     /** An entry that is misspelled, or whose module is not on the class path, would never reach a baseline. */
     @Test
     void everyListedPackageExists() throws IOException {
-        Set<String> found = ApiRecord.promised(ApiRecord.unmarkApiForJars(ApiRecord.todaysClasses(), ApiRecord.baseline()));
+        Set<String> found =
+                ApiRecord.promised(ApiRecord.unmarkApiForJars(ApiRecord.todaysClasses(), ApiRecord.baseline()));
         for (String name : PublicApi.PACKAGES) {
             assertThat(found).as(name).anyMatch(type -> type.matches(Pattern.quote(name) + "\\.[^.]+"));
         }
@@ -99,7 +100,8 @@ class ApiTest {
     @Test
     void documentationListsThePackagesThatHaveApi() throws IOException {
         Set<String> packages = ApiRecord.promised(ApiRecord.todaysClasses()).stream()
-.map(type -> type.substring(0, type.lastIndexOf('.'))).collect(Collectors.toSet());
+                .map(type -> type.substring(0, type.lastIndexOf('.')))
+                .collect(Collectors.toSet());
         assertThat(Files.readAllLines(Path.of("../..", "docs", "reference", "compatibility.md")).stream()
                         .map(ROW::matcher)
                         .filter(Matcher::find)

@@ -33,8 +33,25 @@ class LogSizeTest {
 
     private static ProtocolParameters parameters(int pipeline, int window) {
         return new ProtocolParameters(
-                INTERVAL, window, pipeline, 100, 1 << 20, 10, 500, 100, 2_000, 500, 8_000, 100, 5_000, 4_096, 4,
-                1 << 30, 0, 0, ProtocolParameters.NO_PREFERRED_PRIMARY);
+                INTERVAL,
+                window,
+                pipeline,
+                100,
+                1 << 20,
+                10,
+                500,
+                100,
+                2_000,
+                500,
+                8_000,
+                100,
+                5_000,
+                4_096,
+                4,
+                1 << 30,
+                0,
+                0,
+                ProtocolParameters.NO_PREFERRED_PRIMARY);
     }
 
     private List<Batch> proposed() {

@@ -186,7 +186,25 @@ class NewViewTest {
         CoreHarness wide = new CoreHarness(
                 4,
                 new ProtocolParameters(
-                        100, 200, 4, 100, 1 << 20, 10, 500, 100, 2_000, 500, 8_000, 100, 5_000, 64, 4, 1 << 20, 0, 0, ProtocolParameters.NO_PREFERRED_PRIMARY));
+                        100,
+                        200,
+                        4,
+                        100,
+                        1 << 20,
+                        10,
+                        500,
+                        100,
+                        2_000,
+                        500,
+                        8_000,
+                        100,
+                        5_000,
+                        64,
+                        4,
+                        1 << 20,
+                        0,
+                        0,
+                        ProtocolParameters.NO_PREFERRED_PRIMARY));
         wide.link = letter -> letter.from().isClient();
         List<PreparedCertificate> certificates = new ArrayList<>();
         TreeMap<Digest, Batch> batches = new TreeMap<>();

@@ -151,7 +151,25 @@ class WithheldBatchTest {
         CoreHarness wide = new CoreHarness(
                 4,
                 new ProtocolParameters(
-                        100, 400, 4, 100, 1 << 20, 10, 500, 100, 2_000, 500, 8_000, 100, 5_000, 64, 4, 1 << 20, 0, 0, ProtocolParameters.NO_PREFERRED_PRIMARY));
+                        100,
+                        400,
+                        4,
+                        100,
+                        1 << 20,
+                        10,
+                        500,
+                        100,
+                        2_000,
+                        500,
+                        8_000,
+                        100,
+                        5_000,
+                        64,
+                        4,
+                        1 << 20,
+                        0,
+                        0,
+                        ProtocolParameters.NO_PREFERRED_PRIMARY));
         wide.link = letter -> false;
         PreparedCertificate[] shown = new PreparedCertificate[many];
         for (int i = 0; i < many; i++) {

@@ -70,7 +70,10 @@ class ExecutionParametersChangeTest {
                 10_000,
                 sessionWindow,
                 16,
-                64 << 20, 0, 0, ProtocolParameters.NO_PREFERRED_PRIMARY);
+                64 << 20,
+                0,
+                0,
+                ProtocolParameters.NO_PREFERRED_PRIMARY);
         return new ClusterConfig(Digest.of(Bytes.utf8("terms")), replicas, List.of(), parameters);
     }
 

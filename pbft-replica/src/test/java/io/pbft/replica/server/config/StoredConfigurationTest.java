@@ -75,7 +75,10 @@ class StoredConfigurationTest {
                 10_000,
                 sessionWindow,
                 16,
-                64 << 20, 0, 0, ProtocolParameters.NO_PREFERRED_PRIMARY);
+                64 << 20,
+                0,
+                0,
+                ProtocolParameters.NO_PREFERRED_PRIMARY);
     }
 
     @Test

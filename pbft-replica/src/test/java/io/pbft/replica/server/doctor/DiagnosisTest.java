@@ -66,8 +66,32 @@ class DiagnosisTest {
             @Nullable TransferReport transfer,
             @Nullable String halted) {
         return new ReplicaStatus(
-                id, 1, "backup", state, view, 10, 0, "00", 10, 0, 0, 0, connected, 1, Map.of(), Map.of(), Map.of(),
-                disk, transfer, Map.of(), halted, List.of(), 0, null, ServiceReport.NONE, null);
+                id,
+                1,
+                "backup",
+                state,
+                view,
+                10,
+                0,
+                "00",
+                10,
+                0,
+                0,
+                0,
+                connected,
+                1,
+                Map.of(),
+                Map.of(),
+                Map.of(),
+                disk,
+                transfer,
+                Map.of(),
+                halted,
+                List.of(),
+                0,
+                null,
+                ServiceReport.NONE,
+                null);
     }
 
     private List<String> said() {
@@ -251,7 +275,11 @@ class DiagnosisTest {
                     null,
                     others,
                     null,
-                    List.of(), 0, null, ServiceReport.NONE, null);
+                    List.of(),
+                    0,
+                    null,
+                    ServiceReport.NONE,
+                    null);
             return sighting(status, 0, 1L << 40);
         });
         assertThat(said()).containsExactly("Replica 2 runs with a different cluster.json.");
@@ -284,7 +312,11 @@ class DiagnosisTest {
                 null,
                 Map.of(),
                 null,
-                concerns, 0, null, ServiceReport.NONE, null);
+                concerns,
+                0,
+                null,
+                ServiceReport.NONE,
+                null);
         return sighting(status, 0, 1L << 40);
     }
 

@@ -28,8 +28,32 @@ class ReadinessTest {
         List<Integer> others = List.of(1, 2, 3).subList(0, connected);
         DiskStatus disk = new DiskStatus(0, 0, 0, List.of());
         return new ReplicaStatus(
-                0, 1, "backup", state, 2, executed, 0, "00", 0, 0, 0, 0, others, 1, Map.of(), Map.of(), Map.of(), disk,
-                null, Map.of(), null, List.of(), 0, null, ServiceReport.NONE, null);
+                0,
+                1,
+                "backup",
+                state,
+                2,
+                executed,
+                0,
+                "00",
+                0,
+                0,
+                0,
+                0,
+                others,
+                1,
+                Map.of(),
+                Map.of(),
+                Map.of(),
+                disk,
+                null,
+                Map.of(),
+                null,
+                List.of(),
+                0,
+                null,
+                ServiceReport.NONE,
+                null);
     }
 
     private static List<ReplicaStatus> others(long... executed) {
@@ -72,8 +96,14 @@ class ReadinessTest {
                 Map.of(),
                 Map.of(),
                 new DiskStatus(0, 0, 0, List.of()),
-                null, Map.of(),
-                null, List.of(), 0, null, ServiceReport.NONE, null);
+                null,
+                Map.of(),
+                null,
+                List.of(),
+                0,
+                null,
+                ServiceReport.NONE,
+                null);
         assertThat(Readiness.notReadyReason(quorum, behind, others(10, 10, 10), true))
                 .isEqualTo("it is in view 1, and its peers are in view 2");
     }

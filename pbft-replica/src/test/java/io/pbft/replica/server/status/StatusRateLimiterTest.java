@@ -23,8 +23,32 @@ class StatusRateLimiterTest {
     private static ReplicaStatus status() {
         DiskStatus disk = new DiskStatus(0, 0, 0, List.of());
         return new ReplicaStatus(
-                0, 1, "backup", "NORMAL", 2, 64, 0, "00", 0, 0, 0, 0, List.of(), 1, Map.of(), Map.of(), Map.of(), disk,
-                null, Map.of(), null, List.of(), 0, null, ServiceReport.NONE, null);
+                0,
+                1,
+                "backup",
+                "NORMAL",
+                2,
+                64,
+                0,
+                "00",
+                0,
+                0,
+                0,
+                0,
+                List.of(),
+                1,
+                Map.of(),
+                Map.of(),
+                Map.of(),
+                disk,
+                null,
+                Map.of(),
+                null,
+                List.of(),
+                0,
+                null,
+                ServiceReport.NONE,
+                null);
     }
 
     private long nanosPerAnswer;
