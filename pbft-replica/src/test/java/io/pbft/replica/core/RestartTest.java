@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.pbft.crypto.Bytes;
 import io.pbft.crypto.Digest;
 import io.pbft.protocol.NodeId;
+import io.pbft.protocol.ProtocolParameters;
 import io.pbft.protocol.Statement;
 import io.pbft.protocol.message.Batch;
 import io.pbft.protocol.message.Checkpoint;
@@ -184,8 +185,26 @@ public class RestartTest {
     }
 
     static io.pbft.protocol.ProtocolParameters withWindow(int intervals) {
-        return new io.pbft.protocol.ProtocolParameters(
-                4, 4 * intervals, 4, 100, 1 << 20, 10, 500, 100, 2_000, 500, 8_000, 100, 5_000, 64, 4, 1 << 20);
+        return new ProtocolParameters(
+                4,
+                4 * intervals,
+                4,
+                100,
+                1 << 20,
+                10,
+                500,
+                100,
+                2_000,
+                500,
+                8_000,
+                100,
+                5_000,
+                64,
+                4,
+                1 << 20,
+                0,
+                0,
+                ProtocolParameters.NO_PREFERRED_PRIMARY);
     }
 
     @Test
