@@ -72,7 +72,8 @@ public final class ParamsCommand extends CommandGroup {
             if (afterSeq != 0) {
                 throw CliException.usage(
                         "--after no longer applies, because the running replicas choose the sequence"
-                                + " number. If the cluster has no administrators, first migrate it with 'pbft upgrade activate'");
+                                + " number. If the cluster has no administrators, first migrate it with"
+                                + " 'pbft upgrade activate'");
             }
             if (proposal.isRequested()) {
                 return proposal.writeEvenIfStalled(

@@ -54,8 +54,8 @@ public final class RegistryMigration {
             throw new ConfigException(
                     folder.path().toString(),
                     "",
-                    "cannot start, because this replica uses protocol version 1, which has no administrators. Its data is"
-                            + " intact, so do not use --rejoin. Stop all replicas, and migrate them with"
+                    "cannot start, because this replica uses protocol version 1, which has no administrators. Its data"
+                            + " is intact, so do not use --rejoin. Stop all replicas, and migrate them with"
                             + " 'pbft upgrade activate --dir D'. For several machines, see that command's --help"
                             + (isPrepared(folder)
                                     ? ". If the peers do start, they ordered an online activation without this replica."
