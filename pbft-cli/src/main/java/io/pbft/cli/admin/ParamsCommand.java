@@ -70,10 +70,9 @@ public final class ParamsCommand extends CommandGroup {
         @Override
         public Integer call() {
             if (afterSeq != 0) {
-                throw CliException.usage(
-                        "--after no longer applies, because the running replicas choose the sequence"
-                                + " number. If the cluster has no administrators, first migrate it with"
-                                + " 'pbft upgrade activate'");
+                throw CliException.usage("--after no longer applies, because the running replicas choose the sequence"
+                        + " number. If the cluster has no administrators, first migrate it with"
+                        + " 'pbft upgrade activate'");
             }
             if (proposal.isRequested()) {
                 return proposal.writeEvenIfStalled(

@@ -100,6 +100,7 @@ class ReleasedOrdersTest {
             replicas.startWithJars(root.resolve(FOUNDERS.get(id)), id, root.resolve("jars"));
         }
         replicas.awaitEra(0);
+        LatestRelease.activateByProposals(root);
         assertRowsFromTheLargestAmountDown();
 
         Eventually.holds(

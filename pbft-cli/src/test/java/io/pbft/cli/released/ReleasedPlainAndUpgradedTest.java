@@ -50,6 +50,7 @@ class ReleasedPlainAndUpgradedTest {
             replicas.startWithJars(dir, id, noJars);
         }
         replicas.awaitEra(0);
+        LatestRelease.activate(dir);
         run("put", "--dir", dir, "--client", 2, "--timeout=120", "bill/2", "open");
         assertThat(CommandRun.of("put", "--dir", dir, "--client", 2, "greeting", "forged")
                         .exit())
@@ -74,9 +75,12 @@ class ReleasedPlainAndUpgradedTest {
         for (int id = 0; id < FOUNDERS.size(); id++) {
             replicas.startWithJars(root.resolve(FOUNDERS.get(id)), id, jars);
         }
+        replicas.awaitEra(0);
+        assertThat(LatestRelease.activateByProposals(root)).containsExactly("pbft-features");
         assertThat(asset("delta5").path("lender").asText()).isEqualTo("cedar");
         assertThat(asset("iota-1").path("owner").asText()).isEqualTo("acme");
         assertThat(asset("iota-last").path("owner").asText()).isEqualTo("acme");
+        LatestRelease.assertReplays(root.resolve("acme"), 0, genesis, "--service", jars);
     }
 
     private JsonNode asset(String id) {
