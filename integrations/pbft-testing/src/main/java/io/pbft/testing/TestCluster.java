@@ -378,7 +378,7 @@ public final class TestCluster implements AutoCloseable {
             return;
         }
         try (AdminClient admin = AdminClient.fromDirectory(directory)) {
-            admin.activateJar(jar.version());
+            admin.acceptingRisks().activateJar(jar.version());
         }
     }
 

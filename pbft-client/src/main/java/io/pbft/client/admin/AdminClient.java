@@ -429,6 +429,7 @@ public final class AdminClient implements AutoCloseable {
 
     /** Internal. Returns the risks of removing replicas, and passes the incomplete ledgers to {@code notes}. */
     @ApiStatus.Internal
+    @SuppressWarnings("exports")
     public List<String> removalRisks(ClusterConfig cluster, List<Integer> leaving, Consumer<String> notes) {
         return new DataRisks(connection).ofRemoval(cluster, leaving, notes);
     }

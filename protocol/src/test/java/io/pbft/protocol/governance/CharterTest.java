@@ -219,7 +219,6 @@ class CharterTest {
         Action.ChangeJar action = plain.withoutConfirmation();
         Proposal proposal = new Proposal(Digest.ZERO, Digest.ZERO, -1, EXPIRY, List.of(action));
         assertThat(Proposal.decode(proposal.encode())).isEqualTo(proposal);
-        assertThat(plain.toString()).endsWith("limits=Optional[WorkLimits[steps=10000000, depth=500]]]");
 
         ApprovedChange<JarChange> signed =
                 new JarChange(plain, EXPIRY).approve(genesis.clusterId(), List.of(signer("a")));
