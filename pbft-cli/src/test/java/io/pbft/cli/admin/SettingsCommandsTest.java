@@ -293,11 +293,11 @@ class SettingsCommandsTest {
         assertThat(run("put", "b", "x").err()).contains("965 of 1000");
         succeed("backup", "--id", 3, temp.resolve("certified"));
 
-        create("restore", "--trust-backup-keys", temp.resolve("changed"));
+        create("restore", "--trust-backup-keys", "--accept-risks", temp.resolve("changed"));
         assertThat(settings()).isEqualTo(expected);
         replicas.stopAll();
         Files.move(dir, temp.resolve("first restore"));
-        create("restore", "--trust-backup-keys", temp.resolve("unchanged"));
+        create("restore", "--trust-backup-keys", "--accept-risks", temp.resolve("unchanged"));
         assertThat(settings().disabled()).containsExactly(BuiltInService.ZOOKEEPER);
     }
 

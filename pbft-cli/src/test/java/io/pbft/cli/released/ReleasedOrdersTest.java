@@ -26,7 +26,8 @@ import org.junit.jupiter.params.ParameterizedClass;
 import org.junit.jupiter.params.provider.MethodSource;
 
 /**
- * Reads and restarts consortia of the releases 0.8.0 and 0.9.0. Never regenerate an archive. Its private keys protect nothing else.
+ * Reads and restarts consortia of the releases 0.8.0 and 0.9.0. Never regenerate an archive. Its private keys protect
+ * nothing else.
  *
  * <p>Each archive contains the directories of four organizations at feature level 6. They were killed while version 2
  * of {@code Orders.java.txt} built two indexes and held two timers. That version exists only in the replicas' {@code kept-jars}.

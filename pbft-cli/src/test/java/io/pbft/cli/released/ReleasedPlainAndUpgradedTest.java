@@ -24,8 +24,8 @@ import org.junit.jupiter.api.io.TempDir;
  * Never regenerate an archive. Its private keys protect nothing else.
  *
  * <p>{@code plain-0.9.0.zip} contains a cluster from a plain {@code pbft init}, with a further client that may write only below
- * {@code bill/}. {@code level-3-0.9.0.zip} contains the consortium of {@link ReleasedRegistryTest}, which release 0.9.0 continued at
- * feature level 3 with the jar of release 0.5.0. The ledger's new entries include two rejected calls.
+ * {@code bill/}. {@code level-3-0.9.0.zip} contains the consortium of {@link ReleasedRegistryTest}, which release 0.9.0
+ * continued at feature level 3 with the jar of release 0.5.0. The ledger's new entries include two rejected calls.
  */
 @Tag("slow")
 @Timeout(600)

@@ -93,7 +93,8 @@ class ReplicaLifecycleTest {
                 assertThat(health(context).getStatus()).isEqualTo(Status.DOWN);
                 assertThat(health(context).getDetails().get("halted"))
                         .asString()
-                        .contains("injected failure");
+                        .contains("AssertionError")
+                        .doesNotContain("injected failure");
                 assertThat(liveness(context)).isEqualTo(LivenessState.BROKEN);
             }
         }
