@@ -155,7 +155,7 @@ public final class ExportCommand implements Callable<Integer> {
         }
         requireNoWriteError(out);
         if (omittedCount > 0) {
-            spec.commandLine().getErr().println("pbft: note: left out the entries of other services: " + omittedCount);
+            spec.commandLine().getErr().println("pbft: note: skipped the entries of other services: " + omittedCount);
         }
         if (printedCount == 0 && !changes) {
             spec.commandLine().getErr().println(KvCommand.noKeysMessage(beginning, Json::quoteForTerminal));

@@ -1,5 +1,12 @@
 package io.pbft.cli.backup;
 
+import io.pbft.cli.support.InputFile;
+import io.pbft.support.cluster.KnownEras;
+import io.pbft.cli.cluster.ClusterDirectory;
+import java.io.Writer;
+import java.io.PrintWriter;
+import java.io.InputStream;
+import java.util.Optional;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.pbft.cli.ClusterFixture;
@@ -37,26 +44,40 @@ class ReleasedJournalTest {
 
         assertThat(ClusterFixture.run("backup", "--accept-risks", "--dir", dir, "--id", 0, backup))
                 .contains("Its journal adds");
-        List<Object> export = new ArrayList<>(List.of("export", "--accept-risks", "--dir", dir, "--backup", backup));
-        for (Path jars : List.of(temp.resolve("jars"), replica.resolve("kept-jars"))) {
-            if (Files.exists(jars)) {
-                export.add("--replay-service=" + jars);
-            }
-        }
-        CommandRun limited = CommandRun.of(
-                Stream.concat(export.stream(), Stream.of("--replay-until=0")).toArray());
-        assertThat(limited.out())
+        JournalOptions options = new JournalOptions();
+        options.services = Stream.of(temp.resolve("jars"), replica.resolve("kept-jars"))
+                .filter(Files::exists)
+                .toList();
+        options.lastSeq = Optional.of(0L);
+        StringBuilder limited = new StringBuilder();
+        assertThat(read(dir, backup, options, limited)).anyMatch(warning -> warning.contains("is left out"));
+        assertThat(limited)
                 .containsAnyOf(
                         version < 7
                                 ? new String[] {"greeting", "epsilon"}
                                 : new String[] {version == 7 ? "zeta" : "during-build"})
                 .doesNotContain("last-before-kill");
-        assertThat(limited.err()).contains("is left out");
 
         // Before release 0.3.0, the data directory does not show whether the replica was embedded.
-        if (version < 3) {
-            export.add("--replay-until=" + Long.MAX_VALUE);
+        options.lastSeq = version < 3 ? Optional.of(Long.MAX_VALUE) : Optional.empty();
+        StringBuilder whole = new StringBuilder();
+        read(dir, backup, options, whole);
+        assertThat(whole).contains("last-before-kill");
+    }
+
+    /** Appends the entries of all services, as a restore receives them, and returns the warnings. */
+    private static List<String> read(Path dir, Path backup, JournalOptions options, StringBuilder entries)
+            throws IOException {
+        ClusterDirectory cluster = new ClusterDirectory(dir);
+        KnownEras known = KnownEras.loadBeside(cluster.configFile(), cluster.readNewestConfig());
+        try (InputStream in = new InputFile(backup).open()) {
+            return new BackupCheck.Reader(Optional.of(known), options, dir, new PrintWriter(Writer.nullWriter()))
+                    .read(in, "read", entry -> {
+                        if (!entry.system()) {
+                            entries.append(entry.key().toUtf8()).append(entry.value().toUtf8());
+                        }
+                    })
+                    .warnings();
         }
-        assertThat(ClusterFixture.run(export.toArray())).contains("last-before-kill");
     }
 }

@@ -188,7 +188,7 @@ class SurvivorBackupTest {
     @Test
     void journalThatActivatesAPinnedJarNeedsThatJarOnlyToRunAgain() throws IOException {
         Path second = TestJars.pinned(pinnedJars, 2, "second-answer");
-        ClusterFixture.run("service", "activate", "--dir", dir, second);
+        ClusterFixture.run("service", "activate", "--accept-risks", "--dir", dir, second);
         ClusterFixture.run("call", "--dir", dir, "--service", "echo", "--encoding", "text", "call");
         stop();
         List.of(0, 1, 2).forEach(id -> backUp(id, "last-" + id));
