@@ -65,7 +65,6 @@ final class WriteOverlay implements State {
      */
     private final @Nullable DurableRead[] durableReads = new DurableRead[256];
 
-    private final DurableGaps durableGaps;
     private final DurableState durableState;
     private final KeyHash keyHash = new KeyHash();
     private final EmptyKeyRanges emptyRanges = new EmptyKeyRanges();
@@ -81,7 +80,6 @@ final class WriteOverlay implements State {
 
     WriteOverlay(DurableState durableState) {
         this.durableState = durableState;
-        this.durableGaps = new DurableGaps(durableState);
     }
 
     /** See {@link io.pbft.checkpoint.store.StateStore#setUndoMark}. */
@@ -151,12 +149,11 @@ final class WriteOverlay implements State {
     }
 
     /**
-     * Clears the caches of the durable state. They may be stale between a checkpoint's commit and this call, but only for
+     * Clears the cached reads of the durable state. They may be stale between a checkpoint's commit and this call, but only for
      * the keys of that checkpoint, which a read still finds in its pending set.
      */
     private void forgetDurableState() {
         Arrays.fill(durableReads, null);
-        durableGaps.clear();
     }
 
     /** Discards all pending changes because the underlying state was replaced. */
@@ -179,13 +176,7 @@ final class WriteOverlay implements State {
         DurableRead read = durableReads[slot];
         if (read == null || !read.key().equals(key)) {
             Bytes treeKey = StateTree.prefixedKey(StateTree.APPLICATION_KEYSPACE, key);
-            if (durableGaps.contains(treeKey)) {
-                return Optional.empty();
-            }
             read = new DurableRead(key.compact(), durableState.get(treeKey));
-            if (read.value().isEmpty()) {
-                durableGaps.onAbsent(treeKey);
-            }
             boolean small = read.value().map(Bytes::size).orElse(0) <= StateTree.INLINE_VALUE_BYTES_MAX;
             durableReads[slot] = small ? read : null;
         }

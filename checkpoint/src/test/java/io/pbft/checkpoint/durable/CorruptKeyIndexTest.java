@@ -39,10 +39,6 @@ class CorruptKeyIndexTest {
                 channel.write(ByteBuffer.wrap(new byte[] {(byte) flipped}), at + 3L);
             }
 
-            for (int i = 2 * DurableGaps.ABSENT_READS_PER_SEEK; i > 0; i--) {
-                assertThat(store.state().get(Bytes.utf8("user/1004x" + (100 + i))))
-                        .isEmpty();
-            }
             assertThat(store.state().get(Bytes.utf8("user/1005"))).contains(VALUE);
             assertThatThrownBy(() -> store.state().scan(Bytes.utf8("user/"), Bytes.utf8("user/1004x"), 1))
                     .isInstanceOf(StorageFailure.class)

@@ -121,51 +121,24 @@ class WriteOverlayTest {
         assertThat(state.get(KEY)).isEmpty();
     }
 
-    /** Every write to a table reads the row's failure record, which almost never exists. */
+    /** A scan uses the key index, which may have lost an entry. Only the tree can prove that a key is absent. */
     @Test
-    void readsOfAnEmptyRangeRarelyReachTheDurableState() {
-        state.put(Bytes.utf8("a"), VALUE);
-        state.put(Bytes.utf8("z"), VALUE);
-        persist(state.sealWriteSet());
-        Random random = new Random(1);
-        for (int i = 0; i < 10_000; i++) {
-            assertThat(state.get(Bytes.utf8("failed" + random.nextInt(1_000_000))))
-                    .isEmpty();
+    void readFindsAKeyThatTheKeyIndexHasLost() {
+        WriteOverlay overlay = new WriteOverlay(new WriteOverlay.DurableState() {
+            @Override
+            public Optional<Bytes> get(Bytes treeKey) {
+                return StateTree.stripKeyspace(treeKey).equals(KEY) ? Optional.of(VALUE) : Optional.empty();
+            }
+
+            @Override
+            public void scan(Bytes prefix, Bytes first, BiPredicate<Bytes, Supplier<Bytes>> sink) {
+                // The index has lost its only entry.
+            }
+        });
+        for (int i = 0; i < 1_000; i++) {
+            assertThat(overlay.get(Bytes.utf8("a" + i))).isEmpty();
         }
-        assertThat(durableReads).isLessThan(1_000);
-        assertThat(state.get(Bytes.utf8("a"))).contains(VALUE);
-        assertThat(state.get(Bytes.utf8("z"))).contains(VALUE);
-    }
-
-    @Test
-    void keyInAKnownGapIsFoundAfterAWriteACheckpointAndAnInstall() {
-        findGapFromA();
-        state.mark();
-        state.put(KEY, VALUE);
-        assertThat(state.get(KEY)).contains(VALUE);
-        state.undo();
-        assertThat(state.get(KEY)).isEmpty();
-
-        state.put(KEY, VALUE);
-        WriteSet sealed = state.sealWriteSet();
-        findGapFromA();
-        assertThat(state.get(KEY)).contains(VALUE);
-        persist(sealed);
-        assertThat(state.get(KEY)).contains(VALUE);
-
-        findGapFromA();
-        durable.put(StateTree.prefixedKey(StateTree.APPLICATION_KEYSPACE, Bytes.utf8("c")), VALUE);
-        state.clear();
-        assertThat(state.get(Bytes.utf8("c"))).contains(VALUE);
-    }
-
-    private void findGapFromA() {
-        for (int i = 0; i < DurableGaps.ABSENT_READS_PER_SEEK; i++) {
-            assertThat(state.get(Bytes.utf8("a" + i))).isEmpty();
-        }
-        int before = durableReads;
-        assertThat(state.get(Bytes.utf8("b"))).isEmpty();
-        assertThat(durableReads).isEqualTo(before);
+        assertThat(overlay.get(KEY)).contains(VALUE);
     }
 
     /**
