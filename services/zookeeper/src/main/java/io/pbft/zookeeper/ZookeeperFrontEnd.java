@@ -302,7 +302,7 @@ public final class ZookeeperFrontEnd implements AutoCloseable {
 
         private void updateReading() {
             boolean wasPaused = decoder.paused;
-            decoder.paused = closeAfterFlush || !channel.isWritable() || core.isConnectionFull(number);
+            decoder.paused = closeAfterFlush || !channel.isWritable() || core.decidePause(number);
             if (decoder.paused) {
                 channel.config().setAutoRead(false);
             } else if (wasPaused) {

@@ -430,9 +430,11 @@ final class ClientHandler {
     }
 
     /**
-     * Sends a ping reply to each client whose connection may be paused, because its own pings wait behind its unread
-     * requests. Each reply renews the session, so that the client still notices a failure before its session expires.
-     * The replies stop when the outstanding requests have completed, so the session of a dead client expires.
+     * Renews the session of each client whose connection may be paused, because its pings wait behind its unread requests.
+     * The renewals stop when the outstanding requests have completed, so the session of a dead client expires.
+     *
+     * <p>A client disconnects if it receives nothing for two thirds of its session timeout, so a paused one gets a ping reply
+     * after one third. That is a last resort, because some client libraries reject a reply that they did not request.
      *
      * <p>The caller must hold the lease.
      */
@@ -444,7 +446,9 @@ final class ClientHandler {
             }
             if (connection.isHeavyLoad(Connection.LIGHT_LOAD_BYTES)) {
                 session.lastSeenMillis = nowMillis;
-                send(connection, Replies.headerOnly(Replies.PING_XID, zxid, Errors.OK));
+                if (connection.paused && nowMillis - connection.lastSentMillis >= session.timeoutMillis / 3) {
+                    send(connection, Replies.headerOnly(Replies.PING_XID, zxid, Errors.OK));
+                }
             }
         }
     }
@@ -500,6 +504,7 @@ final class ClientHandler {
 
     private void send(Connection connection, ByteBuffer frame) {
         if (!connection.closing) {
+            connection.lastSentMillis = nowMillis;
             connection.traffic.packetsSent++;
             traffic.packetsSent++;
             effects.send(connection.number, frame);

@@ -84,6 +84,12 @@ final class Connection {
 
     boolean closing;
 
+    /** The last result of {@link FrontEnd#decidePause}. */
+    boolean paused;
+
+    /** When the last frame of any kind was sent to the client. */
+    long lastSentMillis;
+
     /** When the connection is aborted. A connection with a session has no deadline, because the session times out instead. */
     long deadlineMillis;
 

@@ -138,10 +138,17 @@ public final class FrontEnd {
         }
     }
 
-    /** Returns whether reading from a connection should pause, because it has too many outstanding requests. */
-    public boolean isConnectionFull(long connection) {
+    /**
+     * Returns whether reading from a connection must pause, because it has too many outstanding requests. The decision holds
+     * until the next call, which is due after each frame from or to that connection.
+     */
+    public boolean decidePause(long connection) {
         Connection from = connections.get(connection);
-        return from != null && (from.isFull() || from.isHeavyLoad(writes.pipelineBytesMax(deferredBytes)));
+        if (from == null) {
+            return false;
+        }
+        from.paused = from.isFull() || from.isHeavyLoad(writes.pipelineBytesMax(deferredBytes));
+        return from.paused;
     }
 
     /** Returns the memory of a connection's outstanding requests. */

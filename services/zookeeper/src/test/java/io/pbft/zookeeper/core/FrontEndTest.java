@@ -104,16 +104,16 @@ class FrontEndTest {
         long occasional = small.openSession();
         Bytes data = Bytes.wrap(new byte[10_000]);
         for (long writer : writers) {
-            while (!small.frontEnd.isConnectionFull(writer) && small.closed.isEmpty()) {
+            while (!small.frontEnd.decidePause(writer) && small.closed.isEmpty()) {
                 small.deliver(writer, setData("/absent", data));
             }
         }
         small.deliver(occasional, setData("/absent", data.concat(data)));
 
         assertThat(small.closed).isEmpty();
-        assertThat(small.frontEnd.isConnectionFull(occasional)).isFalse();
+        assertThat(small.frontEnd.decidePause(occasional)).isFalse();
         small.settle();
-        assertThat(writers).allMatch(small::hasReply).noneMatch(small.frontEnd::isConnectionFull);
+        assertThat(writers).allMatch(small::hasReply).noneMatch(small.frontEnd::decidePause);
     }
 
     @Test
@@ -123,7 +123,7 @@ class FrontEndTest {
         small.delayWrites = true;
         small.advance(3_000);
         for (long writer : writers) {
-            while (!small.frontEnd.isConnectionFull(writer)) {
+            while (!small.frontEnd.decidePause(writer)) {
                 small.deliver(writer, setData("/absent", Bytes.wrap(new byte[10_000])));
             }
         }
@@ -131,7 +131,7 @@ class FrontEndTest {
         small.delayWrites = false;
         small.advance(1_000);
         assertThat(small.closed).isEmpty();
-        assertThat(writers).allMatch(small::hasReply).noneMatch(small.frontEnd::isConnectionFull);
+        assertThat(writers).allMatch(small::hasReply).noneMatch(small.frontEnd::decidePause);
     }
 
     @ParameterizedTest
@@ -142,7 +142,7 @@ class FrontEndTest {
         large.delayWrites = outage;
         large.advance(3_000);
         for (long writer : writers) {
-            while (!large.frontEnd.isConnectionFull(writer) && large.closed.isEmpty()) {
+            while (!large.frontEnd.decidePause(writer) && large.closed.isEmpty()) {
                 large.deliver(writer, setData("/absent", Bytes.wrap(new byte[10_000])));
             }
         }
@@ -150,14 +150,14 @@ class FrontEndTest {
         large.delayWrites = false;
         large.advance(1_000);
         assertThat(large.closed).isEmpty();
-        assertThat(writers).allMatch(large::hasReply).noneMatch(large.frontEnd::isConnectionFull);
+        assertThat(writers).allMatch(large::hasReply).noneMatch(large.frontEnd::decidePause);
 
         long modest = writers.get(0);
         large.delayWrites = true;
         large.advance(3_000);
         large.deliver(modest, setData("/absent", Bytes.wrap(new byte[20_000])));
         large.deliver(modest, setData("/absent", Bytes.wrap(new byte[20_000])));
-        assertThat(large.frontEnd.isConnectionFull(modest))
+        assertThat(large.frontEnd.decidePause(modest))
                 .as("a modest writer is paused in a later outage")
                 .isFalse();
     }
@@ -167,13 +167,13 @@ class FrontEndTest {
         FrontEndDriver large = new FrontEndDriver(40_000_000);
         long bulk = large.openSession();
         long modest = large.openSession();
-        while (!large.frontEnd.isConnectionFull(bulk)) {
+        while (!large.frontEnd.decidePause(bulk)) {
             large.deliver(bulk, setData("/absent", Bytes.wrap(new byte[100_000])));
         }
         large.deliver(modest, setData("/absent", Bytes.wrap(new byte[20_000])));
         large.deliver(modest, setData("/absent", Bytes.wrap(new byte[20_000])));
 
-        assertThat(large.frontEnd.isConnectionFull(modest)).isFalse();
+        assertThat(large.frontEnd.decidePause(modest)).isFalse();
     }
 
     @Test

@@ -28,7 +28,7 @@ class PausedWriterTest {
 
     private void writeUntilPaused(long connection, int bytes) {
         driver.delaySessionWrites = true;
-        while (!driver.frontEnd.isConnectionFull(connection)) {
+        while (!driver.frontEnd.decidePause(connection)) {
             write(connection, bytes);
         }
     }
@@ -45,9 +45,13 @@ class PausedWriterTest {
     @ValueSource(ints = {0, 100_000})
     void pausedWriterGetsPingRepliesAndKeepsItsSession(int bytes) {
         writeUntilPaused(writer, bytes);
-        for (int second = 0; second < 50; second++) {
-            driver.advance(1_000);
-            assertThat(takePingReplies()).isPositive();
+        driver.advance(TIMEOUT_MILLIS / 3 - 1_000);
+        assertThat(takePingReplies()).isZero();
+        driver.advance(2_000);
+        assertThat(takePingReplies()).isOne();
+        for (int third = 0; third < 3; third++) {
+            driver.advance(TIMEOUT_MILLIS / 3 + 500);
+            assertThat(takePingReplies()).isOne();
         }
 
         driver.delaySessionWrites = false;
@@ -56,12 +60,35 @@ class PausedWriterTest {
     }
 
     @Test
+    void writerThatIsNotPausedGetsNoPingReplies() {
+        driver.delaySessionWrites = true;
+        write(writer, 10_000);
+        write(writer, 10_000);
+        assertThat(driver.frontEnd.decidePause(writer)).isFalse();
+
+        driver.advance(TIMEOUT_MILLIS / 2);
+        assertThat(takePingReplies()).isZero();
+    }
+
+    @Test
+    void pausedWriterThatReceivesOtherFramesGetsNoPingReplies() {
+        writeUntilPaused(writer, 100_000);
+        for (int quarter = 0; quarter < 4; quarter++) {
+            driver.advance(TIMEOUT_MILLIS / 4);
+            assertThat(takePingReplies()).isZero();
+            // The front end replies to this request immediately.
+            driver.deliver(writer, driver.request(Opcodes.PING));
+            assertThat(takePingReplies()).isOne();
+        }
+    }
+
+    @Test
     void pingRepliesStopWithTheLeaseAndAreNotSavedForLater() {
         writeUntilPaused(writer, 100_000);
-        driver.delayWrites = true;
-        driver.advance(2_000);
-        assertThat(takePingReplies()).isPositive();
+        driver.advance(TIMEOUT_MILLIS / 3 + 1_000);
+        assertThat(takePingReplies()).isOne();
 
+        driver.delayWrites = true;
         driver.advance(30_000);
         assertThat(takePingReplies()).isZero();
 
