@@ -23,7 +23,7 @@ public enum Incident {
     HANDSHAKE_FAILED,
     HANDSHAKE_TIMEOUT,
 
-    /** The dialled peer closed the connection before accepting it, because it does not know this key or is full. */
+    /** The dialled peer closed the connection before accepting it, because it rejects this key, is full or timed out. */
     CLOSED_BEFORE_ACCEPTED,
     /** A newer connection from the same node replaced this one. */
     CLOSED_REPLACED,

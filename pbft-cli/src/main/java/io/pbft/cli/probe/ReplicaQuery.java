@@ -60,6 +60,7 @@ final class ReplicaQuery implements FrameHandler, AutoCloseable {
     private final ClusterConfig knownConfig;
     private volatile Optional<Bytes> firstFrame = Optional.empty();
     private volatile boolean connected;
+    private volatile boolean keyRejected;
     private volatile long sentNanos;
 
     ReplicaQuery(ClusterConfig cluster, ClientKey client, int id, TransportThreads threads) {
@@ -156,6 +157,11 @@ final class ReplicaQuery implements FrameHandler, AutoCloseable {
     }
 
     @Override
+    public void onKeyRejected(NodeId peer) {
+        keyRejected = true;
+    }
+
+    @Override
     public void onFrame(InboundConnection from, Bytes frame) {
         long now = System.nanoTime();
         if (EraProofChain.isResponse(frame)) {
@@ -189,8 +195,11 @@ final class ReplicaQuery implements FrameHandler, AutoCloseable {
         if (hasKeyMismatch()) {
             return ProbeResult.KEY_MISMATCH;
         }
-        if (stats.count(Incident.CLOSED_BEFORE_ACCEPTED) > 0) {
+        if (keyRejected) {
             return ProbeResult.CLIENT_KEY_REJECTED;
+        }
+        if (stats.count(Incident.CLOSED_BEFORE_ACCEPTED) > 0) {
+            return ProbeResult.CLOSED_BEFORE_ACCEPTED;
         }
         if (stats.count(Incident.HANDSHAKE_FAILED) > 0) {
             return ProbeResult.HANDSHAKE_ABORTED;

@@ -26,8 +26,13 @@ import io.pbft.transport.InboundConnection;
 import io.pbft.transport.Lane;
 import io.pbft.transport.Transport;
 import io.pbft.transport.TransportConfig;
+import io.pbft.transport.TransportThreads;
+import java.io.IOException;
+import java.io.UncheckedIOException;
 import java.net.InetAddress;
 import java.net.InetSocketAddress;
+import java.net.ServerSocket;
+import java.net.Socket;
 import java.nio.ByteBuffer;
 import java.nio.charset.StandardCharsets;
 import java.time.Duration;
@@ -40,6 +45,7 @@ import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicInteger;
+import java.util.function.IntUnaryOperator;
 import java.util.stream.IntStream;
 import org.junit.jupiter.api.Test;
 
@@ -66,13 +72,17 @@ class ClusterProbeTest {
     }
 
     private ClusterConfig cluster(List<Transport> servers) {
+        return clusterAt(id -> servers.get(id).listenAddress().getPort());
+    }
+
+    private ClusterConfig clusterAt(IntUnaryOperator ports) {
         return new ClusterConfig(
                 Digest.of(Bytes.utf8("a cluster")),
                 IntStream.range(0, 4)
                         .mapToObj(id -> new ReplicaInfo(
                                 id,
                                 "127.0.0.1",
-                                servers.get(id).listenAddress().getPort(),
+                                ports.applyAsInt(id),
                                 replicas.get(id).publicKey()))
                         .toList(),
                 List.of(new ClientInfo(0, signer("client").publicKey())),
@@ -220,6 +230,68 @@ class ClusterProbeTest {
         } finally {
             servers.forEach(Transport::close);
         }
+    }
+
+    @Test
+    void unknownClientKeyIsReportedAsRejected() {
+        try (Transport server = server(0, new DelayedReplica(new CompletableFuture<>(), 0));
+                TransportThreads threads = new TransportThreads("test", 1);
+                ReplicaQuery query = new ReplicaQuery(
+                        clusterAt(id -> server.listenAddress().getPort() + id),
+                        new ClientKey(0, key("revoked")),
+                        0,
+                        threads)) {
+            query.start(Optional.empty());
+            assertThat(awaitFailure(query)).isEqualTo(ProbeResult.CLIENT_KEY_REJECTED);
+        }
+    }
+
+    /** The relay closes the connection like a replica whose handshake timeout expires before the client's certificate arrives. */
+    @Test
+    void unfinishedHandshakeIsNotReportedAsARejectedKey() throws IOException {
+        InetAddress loopback = InetAddress.getLoopbackAddress();
+        try (Transport server = server(0, new DelayedReplica(new CompletableFuture<>(), 0));
+                ServerSocket relay = new ServerSocket(0, 1_000, loopback);
+                TransportThreads threads = new TransportThreads("test", 1);
+                ReplicaQuery query = new ReplicaQuery(
+                        clusterAt(id -> relay.getLocalPort() + id), new ClientKey(0, key("client")), 0, threads)) {
+            query.start(Optional.empty());
+            try (Socket client = relay.accept();
+                    Socket replica = new Socket(loopback, server.listenAddress().getPort())) {
+                relayRecord(client, replica);
+                var unused = CompletableFuture.runAsync(() -> relayAll(replica, client));
+                // Only the client's certificate and signature are this long.
+                assertThat(client.getInputStream().readNBytes(200)).hasSize(200);
+                client.shutdownOutput();
+                assertThat(awaitFailure(query)).isEqualTo(ProbeResult.CLOSED_BEFORE_ACCEPTED);
+            }
+        }
+    }
+
+    private static void relayRecord(Socket from, Socket to) throws IOException {
+        byte[] header = from.getInputStream().readNBytes(5);
+        to.getOutputStream().write(header);
+        int length = ByteBuffer.wrap(header).getShort(3);
+        to.getOutputStream().write(from.getInputStream().readNBytes(length));
+    }
+
+    private static void relayAll(Socket from, Socket to) {
+        try {
+            from.getInputStream().transferTo(to.getOutputStream());
+        } catch (IOException e) {
+            throw new UncheckedIOException(e);
+        }
+    }
+
+    /** Returns the first diagnosis after the handshake has ended. */
+    private static String awaitFailure(ReplicaQuery query) {
+        long deadline = System.nanoTime() + PATIENCE.toNanos();
+        String problem;
+        do {
+            problem = query.await(System.nanoTime() + TimeUnit.MILLISECONDS.toNanos(100))
+                    .problem();
+        } while (problem.equals(ProbeResult.UNRESPONSIVE) && System.nanoTime() < deadline);
+        return problem;
     }
 
     @Test

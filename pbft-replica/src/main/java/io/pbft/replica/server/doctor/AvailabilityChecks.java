@@ -133,6 +133,9 @@ final class AvailabilityChecks {
             case ProbeResult.HANDSHAKE_ABORTED ->
                 "On its machine, find the process on that port (ss -ltnp). If it is a proxy, check that the replica"
                         + " runs behind it. If it is the replica, retry. Move any other program to a different port.";
+            case ProbeResult.CLOSED_BEFORE_ACCEPTED ->
+                "Check the load of both machines and the network between them, and retry."
+                        + " The replica itself may be healthy.";
             case ProbeResult.CLIENT_KEY_REJECTED ->
                 "Check with pbft config that this client is not revoked and has its current key. Otherwise compare"
                         + " cluster.json with the one on the replica's machine, and restart it if that was wrong.";

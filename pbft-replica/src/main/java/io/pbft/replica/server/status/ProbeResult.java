@@ -56,6 +56,11 @@ public record ProbeResult(
     public static final String HANDSHAKE_ABORTED =
             "the process there aborts the TLS handshake, so it is not a replica, or has no free handshake slot";
 
+    /** The replica proved its identity, but the connection ended without a verdict on the client's key. */
+    public static final String CLOSED_BEFORE_ACCEPTED =
+            "the connection closes at the end of the TLS handshake, so the handshake is too slow, or the replica has"
+                    + " too many connections";
+
     /** The replica rejects the probing client's key. */
     public static final String CLIENT_KEY_REJECTED =
             "it rejects this client's key: the client was revoked, its key was rotated, or the replica uses a"
