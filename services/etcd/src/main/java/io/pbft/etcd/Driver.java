@@ -95,6 +95,7 @@ final class Driver {
     private volatile boolean stopped;
     private volatile @Nullable ScheduledFuture<?> tickTimer;
     private String loggedFailure = "";
+    private long nextTimeoutLogNanos = System.nanoTime();
     private boolean hasWatched;
     private long scheduledFlushMillis = Long.MIN_VALUE;
 
@@ -268,7 +269,7 @@ final class Driver {
         leaderLost = !hasLeader
                 && core.isLeaderLost(cluster.parameters(), cluster.quorum().faulty());
         if (leaderLost && !wasLost) {
-            LOG.warn("The cluster is unavailable, so calls and watches that require a leader fail");
+            LOG.warn("This front end gets no replies from the cluster, so calls that require a leader fail");
             leaderLostActions.forEach(Runnable::run);
         }
         EtcdException failure = core.heartbeatFailure();
@@ -306,7 +307,20 @@ final class Driver {
                 && rejected.reason() == RejectedException.Reason.RESULTS_FULL) {
             core.onResponse(id, Bytes.EMPTY);
         } else {
-            core.onFailure(id, toEtcdException(failure));
+            EtcdException error = toEtcdException(failure);
+            if (failure != null && error.error() == EtcdError.TIMEOUT) {
+                logTimeout(failure);
+            }
+            core.onFailure(id, error);
+        }
+    }
+
+    /** Applications receive only etcd's fixed text, so the log must name the cause, for example a revoked key. */
+    private void logTimeout(Throwable failure) {
+        long now = System.nanoTime();
+        if (now - nextTimeoutLogNanos >= 0) {
+            nextTimeoutLogNanos = now + COMMAND_TIMEOUT.toNanos();
+            LOG.warn("A request to the cluster failed: {}", failure.getMessage());
         }
     }
 

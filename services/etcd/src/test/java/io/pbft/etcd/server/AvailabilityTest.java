@@ -2,6 +2,11 @@ package io.pbft.etcd.server;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import ch.qos.logback.classic.Level;
+import ch.qos.logback.classic.Logger;
+import ch.qos.logback.classic.spi.ILoggingEvent;
+import ch.qos.logback.core.AppenderBase;
+import io.pbft.client.admin.AdminClient;
 import io.pbft.crypto.Bytes;
 import io.pbft.etcd.ClusterEtcd;
 import io.pbft.etcd.api.ResponseHeader;
@@ -15,8 +20,11 @@ import io.pbft.replica.service.Services;
 import io.pbft.testing.TestCluster;
 import java.net.InetAddress;
 import java.net.InetSocketAddress;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
+import org.slf4j.LoggerFactory;
 
 class AvailabilityTest {
     record Empty() {}
@@ -45,6 +53,37 @@ class AvailabilityTest {
                 cluster.resume(3);
                 assertThat(watch.next(WatchResponse.class).created()).isTrue();
             }
+        }
+    }
+
+    /** Waits for the timeout of a heartbeat, which is 15 seconds. */
+    @Test
+    @Tag("long")
+    void revokedFrontEndLogsThatItsKeyIsRejected() throws Exception {
+        CompletableFuture<String> rejection = new CompletableFuture<>();
+        AppenderBase<ILoggingEvent> appender = new AppenderBase<>() {
+            @Override
+            protected void append(ILoggingEvent line) {
+                if (line.getLevel() == Level.WARN && line.getFormattedMessage().contains("revoked")) {
+                    rejection.complete(line.getFormattedMessage());
+                }
+            }
+        };
+        appender.start();
+        Logger logger = (Logger) LoggerFactory.getLogger("io.pbft.etcd");
+        logger.addAppender(appender);
+        ListenOptions listen = ListenOptions.loopback(new InetSocketAddress(InetAddress.getLoopbackAddress(), 0));
+        try (TestCluster cluster = TestCluster.of(
+                                () -> Services.of(new KvStateMachine()).with(EtcdMachine.SERVICE, new EtcdMachine()))
+                        .withClients(2)
+                        .start();
+                EtcdServer server = EtcdServer.start(cluster.clientConfig(1), ClusterEtcd.Options.DEFAULT, listen);
+                AdminClient admin = AdminClient.fromDirectory(cluster.directory())) {
+            server.ready().get(60, TimeUnit.SECONDS);
+            admin.revokeClient(1);
+            assertThat(rejection.get(60, TimeUnit.SECONDS)).contains("the replicas reject this client's key");
+        } finally {
+            logger.detachAppender(appender);
         }
     }
 }
