@@ -121,6 +121,11 @@
                   <mapper><type>perm</type></mapper>
                 </data>
                 <data>
+                  <type>file</type><src>src/deb/needrestart.conf</src><dst>/etc/needrestart/conf.d/pbft.conf</dst>
+                  <conffile>true</conffile>
+                  <mapper><type>perm</type></mapper>
+                </data>
+                <data>
                   <type>directory</type><src>${manual}</src>
                   <mapper><type>perm</type><prefix>/usr/share/doc/pbft</prefix></mapper>
                 </data>

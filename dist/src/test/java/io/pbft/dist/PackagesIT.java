@@ -68,9 +68,26 @@ class PackagesIT {
         assertThat(run(temporary, "dpkg-deb", "--field", deb, "Package", "Architecture")
                         .out())
                 .isEqualTo("Package: pbft\nArchitecture: all\n");
-        assertThat(run(temporary, "dpkg-deb", "--info", deb, "conffiles").out()).isEqualTo("/etc/pbft/pbft.env\n");
+        assertThat(run(temporary, "dpkg-deb", "--info", deb, "conffiles").out().lines())
+                .containsExactlyInAnyOrder("/etc/pbft/pbft.env", "/etc/needrestart/conf.d/pbft.conf");
         assertThat(run(temporary, "dpkg-deb", "--extract", deb, "root").exit()).isZero();
         assertSelfContainedManual(temporary.resolve("root/usr/share/doc/pbft"));
+        assertThat(exemptFromNeedrestart("pbft@0.service", "pbft-recover@0.service", "ssh.service"))
+                .containsExactly("pbft@0.service", "pbft-recover@0.service");
+    }
+
+    /** Evaluates the extracted configuration in Perl, as needrestart does. */
+    private List<String> exemptFromNeedrestart(String... units) throws IOException, InterruptedException {
+        String script = """
+                do "./root/etc/needrestart/conf.d/pbft.conf" or die;
+                my $rules = $nrconf{override_rc};
+                for my $unit (split " ", shift) {
+                    print "$unit\\n" if grep { $unit =~ /$_/ && !$rules->{$_} } keys %$rules;
+                }
+                """;
+        Run perl = run(temporary, "perl", "-e", script, String.join(" ", units));
+        assertThat(perl.exit()).as(perl.err()).isZero();
+        return perl.out().lines().toList();
     }
 
     @Test
