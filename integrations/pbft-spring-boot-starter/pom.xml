@@ -13,6 +13,8 @@
 
   <properties>
     <module.name>io.pbft.spring</module.name>
+    <!-- Spring binds the properties by the names of a constructor's parameters. -->
+    <maven.compiler.parameters>true</maven.compiler.parameters>
     <spring.boot.version>4.2.1</spring.boot.version>
   </properties>
 

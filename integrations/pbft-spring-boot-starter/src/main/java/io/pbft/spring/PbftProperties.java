@@ -1,12 +1,15 @@
 package io.pbft.spring;
 
 import io.pbft.client.ClientConfig;
+import java.io.FileNotFoundException;
 import java.nio.file.Path;
 import java.time.Duration;
 import org.jetbrains.annotations.ApiStatus;
 import org.jspecify.annotations.Nullable;
 import org.springframework.boot.context.properties.ConfigurationProperties;
+import org.springframework.boot.context.properties.bind.ConstructorBinding;
 import org.springframework.boot.context.properties.bind.DefaultValue;
+import org.springframework.util.ResourceUtils;
 
 /**
  * The {@code pbft.*} configuration properties.
@@ -21,10 +24,22 @@ import org.springframework.boot.context.properties.bind.DefaultValue;
 @ConfigurationProperties("pbft")
 public record PbftProperties(
         Path directory,
-        @DefaultValue("0") int clientId,
+        int clientId,
         @Nullable Duration deadline,
         @Nullable Integer replica,
         @Nullable Integer trustedReplica) {
     @ApiStatus.Internal
     public PbftProperties {}
+
+    /** Binds the directory as text, because Spring's conversion to a path prefers a class path resource of the same name. */
+    @ConstructorBinding
+    PbftProperties(
+            String directory,
+            @DefaultValue("0") int clientId,
+            @Nullable Duration deadline,
+            @Nullable Integer replica,
+            @Nullable Integer trustedReplica)
+            throws FileNotFoundException {
+        this(ResourceUtils.getFile(directory).toPath(), clientId, deadline, replica, trustedReplica);
+    }
 }
