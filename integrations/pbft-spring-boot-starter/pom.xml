@@ -23,7 +23,8 @@
     <!-- Optional. The replica and observability beans exist only if the application has these dependencies. -->
     <dependency><groupId>io.pbft</groupId><artifactId>pbft-replica</artifactId><optional>true</optional></dependency>
     <dependency><groupId>io.pbft</groupId><artifactId>pbft-micrometer</artifactId><optional>true</optional></dependency>
-    <dependency><groupId>org.springframework.boot</groupId><artifactId>spring-boot-autoconfigure</artifactId><version>${spring.boot.version}</version></dependency>
+    <!-- The application supplies Spring Boot. Gradle selects the highest version, so ours would replace Spring Boot 3. -->
+    <dependency><groupId>org.springframework.boot</groupId><artifactId>spring-boot-autoconfigure</artifactId><version>${spring.boot.version}</version><optional>true</optional></dependency>
     <!-- The health API of Spring Boot 4 and of Spring Boot 3. The starter uses the one that the application has. -->
     <dependency><groupId>org.springframework.boot</groupId><artifactId>spring-boot-health</artifactId><version>${spring.boot.version}</version><optional>true</optional></dependency>
     <dependency>

@@ -24,8 +24,6 @@
     <dependency><groupId>io.pbft</groupId><artifactId>pbft-micrometer</artifactId><scope>test</scope></dependency>
     <dependency>
       <groupId>io.pbft</groupId><artifactId>pbft-spring-boot-starter</artifactId><version>${project.version}</version><scope>test</scope>
-      <!-- ApiTest only reads the starter's class files, so it does not need Spring. -->
-      <exclusions><exclusion><groupId>org.springframework.boot</groupId><artifactId>*</artifactId></exclusion></exclusions>
     </dependency>
     <dependency>
       <groupId>com.github.siom79.japicmp</groupId><artifactId>japicmp</artifactId><scope>test</scope>
