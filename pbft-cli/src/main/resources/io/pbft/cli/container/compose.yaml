@@ -21,6 +21,8 @@ x-replica: &replica
     test: [CMD, wget, -q, -Y, "off", -O, /dev/null, "http://127.0.0.1:9700/health/ready"]
     interval: 5s
     timeout: 3s
+    # A starting replica verifies its whole state. The first successful check ends this period.
+    start_period: 24h
 
 services:
 @REPLICAS@  # Runs one command as client 0, for example: docker compose run --rm client put greeting hello

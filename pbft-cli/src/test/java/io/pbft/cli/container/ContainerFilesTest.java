@@ -79,6 +79,12 @@ class ContainerFilesTest {
                 .containsPattern("readinessProbe:\\s+httpGet: .*\\s+initialDelaySeconds: 70\n");
     }
 
+    /** "docker compose up --wait" fails as soon as a container is unhealthy. */
+    @Test
+    void startingContainerHasTimeToVerifyALargeState() {
+        assertThat(init("--compose").resolve("compose/compose.yaml")).content().contains("\n    start_period: 24h\n");
+    }
+
     @Test
     void mountedPackNeverAllowsAFirstStartByItself() {
         Path pack = init("--compose").resolve("compose/secrets/replica-1.pack");
