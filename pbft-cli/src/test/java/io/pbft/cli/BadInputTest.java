@@ -252,7 +252,7 @@ class BadInputTest {
         Path config = dir.resolve("cluster.json");
         Path file = temp.resolve("file");
         refused(CommandRun.of("verify", "--config", config, file), "there is no file " + file);
-        refused(CommandRun.of("verify", "--config", file, file), file.toString(), "no such file");
+        refused(CommandRun.of("verify", "--config", file, config), file.toString(), "no such file");
         refused(CommandRun.of("verify", "--config", config, dir), dir + " is a directory; expected a receipt");
         Files.writeString(file, "hello");
         CommandRun run = CommandRun.of("verify", "--config", config, file);
