@@ -10,17 +10,24 @@ import io.pbft.cli.released.ReleasedArchive;
 import io.pbft.cli.run.BuiltInServices;
 import io.pbft.crypto.Bytes;
 import io.pbft.crypto.Digest;
+import io.pbft.crypto.Ed25519;
+import io.pbft.crypto.PublicKey;
+import io.pbft.protocol.Administrators;
 import io.pbft.protocol.ClusterConfig;
 import io.pbft.protocol.ConfigException;
 import io.pbft.protocol.membership.FeatureLevel;
+import io.pbft.replica.Releases;
+import io.pbft.replica.kv.KvStateMachine;
 import io.pbft.replica.server.ReplicaServer;
 import io.pbft.replica.server.ServerOptions;
 import io.pbft.replica.server.net.FreePorts;
+import io.pbft.replica.service.Services;
 import io.pbft.support.text.Json;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.StandardCopyOption;
+import java.security.SecureRandom;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
@@ -143,7 +150,9 @@ class UpgradeTest {
     @Tag("slow")
     void latestBringsTheFirstReleaseUpToDateWithoutAddingAService() throws IOException {
         Path dir = firstRelease("all");
-        assertThat(run("upgrade", "activate", "--dir", dir, "--latest")).contains("Then start all replicas again");
+        CommandRun migration = CommandRun.of("upgrade", "activate", "--dir", dir, "--latest", "--json");
+        assertThat(migration.err()).contains("protocol version 1 to 2", "run 'pbft upgrade activate --latest' again");
+        assertThat(migration.out()).contains("\"changed\":true", "\"upToDate\":false");
         start(dir, 0, 1, 2, 3);
         assertThat(run("upgrade", "activate", "--dir", dir, "--latest", "--dry-run"))
                 .contains("pbft-features from 3 to " + FeatureLevel.NEWEST)
@@ -153,6 +162,7 @@ class UpgradeTest {
         String exported = run("export", "--dir", dir);
         JsonNode done = Json.parse(run("upgrade", "activate", "--dir", dir, "--latest", "--json"));
 
+        assertThat(done.required("upToDate").asBoolean()).isTrue();
         assertThat(done.findValuesAsText("name"))
                 .containsExactly("pbft-features", "pbft-layers", "zookeeper", "eventBytesMax");
         replicas.awaitEra(1);
@@ -176,6 +186,66 @@ class UpgradeTest {
         run("put", "--dir", dir, "watched", "yes");
         assertThat(run("watch", "--dir", dir, "watched", "--after", 0, "--limit", 1, "--timeout", 60))
                 .contains("watched");
+    }
+
+    @Test
+    @Tag("slow")
+    void latestSkipsAUsersServiceWithABuiltInName() throws IOException {
+        Path dir = firstRelease("all");
+        run("upgrade", "activate", "--dir", dir);
+        replicas.startFour(
+                dir,
+                () -> Services.of(new KvStateMachine())
+                        .with(
+                                "zookeeper",
+                                Releases.of("zookeeper", 1, new KvStateMachine())
+                                        .with(2, new KvStateMachine(), state -> {})));
+        replicas.awaitEra(0);
+
+        JsonNode pending = Json.parse(run("upgrade", "activate", "--dir", dir, "--latest", "--dry-run", "--json"));
+
+        assertThat(pending.findValuesAsText("name")).containsExactly("pbft-features", "pbft-layers", "eventBytesMax");
+        assertThat(pending.required("upToDate").asBoolean()).isFalse();
+    }
+
+    @Test
+    @Tag("slow")
+    void latestChecksTheReconfigurationInADryRun() throws IOException {
+        Path dir = firstRelease("all");
+        ClusterDirectory directory = new ClusterDirectory(dir);
+        List<PublicKey> keys = List.of(
+                ClusterDirectory.createKeyDirectory(directory.adminDirectory(0), new SecureRandom()),
+                ClusterDirectory.placeholderKey());
+        directory.replaceConfig(directory.readNewestConfig().with(new Administrators(2, keys)));
+        run("upgrade", "activate", "--dir", dir);
+        start(dir, 0, 1, 2, 3);
+        replicas.awaitEra(0);
+
+        CommandRun check = CommandRun.of("upgrade", "activate", "--dir", dir, "--latest", "--dry-run");
+
+        assertThat(check.exit()).isNotZero();
+        assertThat(check.err()).contains("Pass each key with --admin");
+    }
+
+    @Test
+    @Tag("slow")
+    void replicaWithALostJournalMigratesAsTheErrorAdvises() throws IOException {
+        Path dir = firstRelease("all");
+        String after = Json.parse(run("upgrade", "activate", "--dir", dir, "--dry-run", "--json"))
+                .required("after")
+                .asText();
+        Files.move(dir.resolve("replica-3/journal"), temp.resolve("lost"));
+        assertThat(CommandRun.of("upgrade", "activate", "--dir", dir, "--dry-run")
+                        .err())
+                .contains("--after " + after + ",", "--rejoin");
+
+        run("upgrade", "activate", "--dir", dir, "--after", after);
+        start(dir, 0, 1, 2);
+        ClusterConfig cluster = new ClusterDirectory(dir).readNewestConfig();
+        replicas.startWith(cluster, dir, 3, BuiltInServices.of(cluster), ServerOptions.DEFAULT.withRejoin(true));
+
+        assertThat(run("client", "add", "--dir", dir)).isEqualTo("3");
+        replicas.awaitExecuted(3, Long.parseLong(after));
     }
 
     @Test
@@ -259,6 +329,29 @@ class UpgradeTest {
         Path dir = killed("clients-0.9.0");
         run("upgrade", "activate", "--dir", dir);
         start(dir, 0, 2, 3);
+        assertRecordedWritesAndAdministrator(dir);
+    }
+
+    /** Release 0.1.0 did not record the replaced key, so replica 3 needs the earlier clients from {@code cluster.json}. */
+    @Test
+    @Tag("slow")
+    void firstReleaseWithALostReplicaMigratesWithItsEarlierClients() throws IOException {
+        Path dir = killed("clients-0.1.0");
+        ClusterConfig edited = new ClusterDirectory(dir).readNewestConfig();
+        ClusterConfig earlier =
+                ClusterConfig.read(temp.resolve("clients-0.9.0/replica-0/cluster.last.json"), new Ed25519());
+        Files.writeString(
+                dir.resolve("cluster.json"),
+                new ClusterConfig(edited.clusterId(), edited.replicas(), earlier.clients(), edited.parameters())
+                        .toJson());
+        run("upgrade", "activate", "--dir", dir);
+        start(dir, 0, 2, 3);
+
+        String newKey = edited.clients().get(1).publicKey().encoded().toHex();
+        run("key", "rotate", "--dir", dir, "client-1", "--public-key", newKey);
+        String addedKey = edited.clients().get(2).publicKey().encoded().toHex();
+        assertThat(run("client", "add", "--dir", dir, "--public-key", addedKey)).isEqualTo("2");
+
         assertRecordedWritesAndAdministrator(dir);
     }
 

@@ -80,15 +80,14 @@ final class LatestUpgrade {
         }
     }
 
-    /** An embedded replica hosts only the services and versions that its program chooses. */
+    /** An embedded replica chooses its services, and may use a built-in name for its own. Only all three names count. */
     private void addBuiltIn(String service, int lowest, int latest, String effect) {
         long hosts = replicas.stream()
                 .map(ProbeResult::report)
                 .filter(Objects::nonNull)
-                .filter(report -> report.versions()
-                        .services()
-                        .getOrDefault(service, List.of())
-                        .contains(latest))
+                .map(report -> report.versions().services())
+                .filter(services -> services.keySet().containsAll(List.of("etcd", "guest", "zookeeper")))
+                .filter(services -> services.getOrDefault(service, List.of()).contains(latest))
                 .count();
         if (hosts >= cluster.quorum().weak()) {
             addVersion(service, lowest, latest, effect);
@@ -109,8 +108,12 @@ final class LatestUpgrade {
 
     private void addEventRetention() {
         int bytes = ProtocolParameters.NEW_CLUSTER.eventBytesMax();
-        risks.addAll(StallRisks.ofHeaps(
-                cluster.parameters(), cluster.parameters().withEventBytesMax(bytes), () -> replicas));
+        ProtocolParameters next = cluster.parameters().withEventBytesMax(bytes);
+        risks.addAll(StallRisks.ofHeaps(cluster.parameters(), next, () -> replicas));
+        // Under a charter, each change is a separate proposal with its own checks.
+        if (!cluster.charter().exists()) {
+            session.reconfiguration(command.getErr()).dryRun(cluster.replicas(), next);
+        }
         Action action = new Action.SetParameter("eventBytesMax", bytes);
         changes.add(new Change("eventBytesMax", 0, bytes, "Retains events, which watches need.", action, () -> {
             Reconfiguration change = session.reconfiguration(command.getErr());
@@ -138,9 +141,11 @@ final class LatestUpgrade {
                 text.flush();
             }
         }
-        text.println(dryRun && !changes.isEmpty() ? "Nothing was changed." : "The cluster is up to date.");
+        boolean upToDate = !dryRun || changes.isEmpty();
+        text.println(upToDate ? "The cluster is up to date." : "Nothing was changed.");
         if (json) {
             ObjectNode document = Json.object().put("changed", !dryRun && !changes.isEmpty());
+            document.put("upToDate", upToDate);
             ArrayNode list = document.putArray("changes");
             changes.forEach(change -> list.addObject()
                     .put("name", change.name())

@@ -132,6 +132,13 @@ public final class UpgradeCommand extends CommandGroup {
             if (spec.commandLine().getParseResult().hasMatchedOption("--propose")) {
                 throw CliException.usage("--propose needs --latest or --service, and a cluster with a charter");
             }
+            if (latest && migration.isNeeded()) {
+                PrintWriter err = spec.commandLine().getErr();
+                err.println("The first change migrates the stopped replicas from protocol version 1 to 2, and cannot be"
+                        + " undone. Start them afterwards, and run 'pbft upgrade activate --latest' again for the"
+                        + " remaining changes.");
+                err.flush();
+            }
             printMigration(directory, migration.run(afterSeq, options.dryRun()));
             return Exit.OK;
         }
@@ -158,6 +165,7 @@ public final class UpgradeCommand extends CommandGroup {
                 document.put("id", after);
                 document.put("after", after);
                 document.put("changed", !options.dryRun());
+                document.put("upToDate", false);
                 Json.print(out, document);
             } else if (options.dryRun()) {
                 out.println("Version 2 can be activated after sequence number " + after + ". Nothing was changed.");

@@ -96,19 +96,22 @@ public final class ExecutionParametersChange {
      * @throws StorageFailure if a journal is incomplete. Its replica can still adopt the number of its peers
      */
     public long lowestSafeSeq() {
+        long lowest = directories.stream()
+                .mapToLong(DirectoryState::lowestSafeSeq)
+                .max()
+                .orElse(0);
         if (!incompleteJournals.isEmpty()) {
             throw StorageFailure.damaged(
                     StorageFailure.Part.JOURNAL,
                     "cannot determine how far the replica in "
                             + incompleteJournals.get(0).path()
                             + " has executed, because its journal is corrupt or missing, or it is still rejoining."
-                            + " Follow the advice of 'pbft doctor', and retry once the replica has caught up."
-                            + " If a quorum has intact journals, you can instead pass their highest number to --after");
+                            + " If a quorum of the cluster's replicas has intact journals, pass --after " + lowest
+                            + ", or the highest number that --dry-run reports on any machine. After the migration,"
+                            + " start this replica with --rejoin. Without such a quorum, first repair the cluster"
+                            + " with the release that it last ran");
         }
-        return directories.stream()
-                .mapToLong(DirectoryState::lowestSafeSeq)
-                .max()
-                .orElse(0);
+        return lowest;
     }
 
     /**
