@@ -205,6 +205,11 @@ public final class AdminSession extends AdminConnection implements KeyRotation.S
         return super.submitRegistration(next);
     }
 
+    /** Returns whether this session has submitted a change of its own key, after which it can read nothing. */
+    boolean hasRotatedOwnKey() {
+        return eraBeforeRotation.isPresent();
+    }
+
     /** Writes the client and administrator keys of {@code now} to {@code cluster.json}. */
     @Override
     public void updateClusterJson(RegistrySnapshot now) {

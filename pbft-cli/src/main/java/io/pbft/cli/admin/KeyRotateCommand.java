@@ -221,7 +221,12 @@ final class KeyRotateCommand implements Callable<Integer> {
         if (result.verdict() != AdminResult.Verdict.DONE) {
             throw session.rejectionException(result.verdict(), now);
         }
-        session.updateClusterJson(now.withRegistration(result.number(), next));
+        boolean isRetired = session.hasRotatedOwnKey();
+        session.updateClusterJson(isRetired ? now.withRegistration(result.number(), next) : session.readRegistry());
+        if (isRetired && !now.directlyPrecedes(result.number())) {
+            err().println("Warning: cluster.json may lack a concurrent change, which the retired key cannot read."
+                    + " Before a replica gets that file, the holder of the new key must repeat this command.");
+        }
         err().println("Copy " + options.clusterDirectory().configFile() + " to the machine of " + node
                 + " and run 'pbft key install' there.");
         return result.number();

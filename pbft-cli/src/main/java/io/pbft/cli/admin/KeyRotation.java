@@ -68,11 +68,11 @@ public final class KeyRotation {
             Registration wanted =
                     new Registration(before.id(), key, before.name(), before.rights(), true, before.configuration());
             AdminResult.ChangeResult result = replicas.submitRegistration(wanted);
-            if (result.verdict() == Verdict.DONE) {
+            if (result.verdict() == Verdict.DONE && now.directlyPrecedes(result.number())) {
                 number = result.number();
                 replicas.updateClusterJson(now.withRegistration(number, wanted));
-            } else if (result.verdict() == Verdict.OUTDATED) {
-                number = findEarlierRotation(wanted);
+            } else if (result.verdict() == Verdict.DONE || result.verdict() == Verdict.OUTDATED) {
+                number = findRotation(wanted);
             } else if (result.verdict() == Verdict.KEY_IN_USE) {
                 throw CliException.failed("the key in " + nextKeyFile
                         + " is already in use by another client or a replica. Move that file away and retry");
@@ -85,10 +85,10 @@ public final class KeyRotation {
     }
 
     /**
-     * Checks whether an earlier attempt took effect. Reconnects, because that attempt may have retired this session's
-     * key.
+     * Reads the registry again after a concurrent change, which may be an earlier attempt. Reconnects, because the rotation
+     * may have retired this session's key.
      */
-    private long findEarlierRotation(Registration wanted) {
+    private long findRotation(Registration wanted) {
         try (Session replicas = sessionFactory.get()) {
             RegistrySnapshot now = replicas.readRegistry();
             Registration registered = now.find(wanted.id())

@@ -51,6 +51,7 @@ class KeyRotationTest {
         private Registration registered;
         private PublicKey inFile;
         private boolean keeps;
+        private int reads;
         private Verdict refusal = Verdict.DONE;
 
         Cluster(PublicKey key) {
@@ -60,6 +61,7 @@ class KeyRotationTest {
 
         @Override
         public RegistrySnapshot readRegistry() {
+            reads++;
             return new RegistrySnapshot(registered.configuration(), 1, List.of(registered));
         }
 
@@ -119,6 +121,20 @@ class KeyRotationTest {
         assertThat(cluster.registered.key()).isEqualTo(sent).isEqualTo(publicKey(file));
         assertThat(cluster.inFile).isEqualTo(sent);
         assertThat(next).doesNotExist();
+    }
+
+    @Test
+    void registryIsReadAgainOnlyAfterAConcurrentChange() {
+        rotate();
+        rotate();
+        assertThat(cluster.reads).isEqualTo(2);
+
+        Registration before = cluster.registered;
+        RegistrySnapshot outdated = new RegistrySnapshot(before.configuration() - 1, 1, List.of(before));
+        new KeyRotation(file, () -> cluster).rotate(cluster, outdated, before);
+
+        assertThat(cluster.reads).isEqualTo(3);
+        assertThat(cluster.inFile).isEqualTo(publicKey(file)).isNotEqualTo(before.key());
     }
 
     @Test

@@ -195,8 +195,8 @@ public final class Reconfiguration {
         RegistrySnapshot known = readRegistryOrLocal(parameters);
         long number = connection.submitPlan(plan, known);
         AdminResult.EraStatus next = awaitEra(plan.era());
-        RegistrySnapshot registry = raisesResultLimit(parameters) ? connection.readRegistry() : known;
-        notifyConfigChanged(registry, number, next);
+        RegistrySnapshot registry = raisesResultLimit(parameters) ? connection.readRegistry() : known.afterPlan(number);
+        notifyConfigChanged(registry, next);
         if (eraStatus.waitingPlan().isEmpty()) {
             return number;
         }
@@ -216,7 +216,7 @@ public final class Reconfiguration {
                             + connection.adviceText(ErrorAdvice.PENDING_DROPPED),
                     e);
         }
-        notifyConfigChanged(registry, number, next);
+        notifyConfigChanged(registry.afterPlan(number), next);
         return number;
     }
 
@@ -260,7 +260,7 @@ public final class Reconfiguration {
     public ClusterConfig awaitCommittedEra() {
         RegistrySnapshot registry = connection.readRegistry();
         AdminResult.EraStatus next = awaitEra(eraStatus.number() + 1);
-        notifyConfigChanged(registry, registry.configurationNumber(), next);
+        notifyConfigChanged(registry, next);
         return connection.activeConfig(next);
     }
 
@@ -306,13 +306,12 @@ public final class Reconfiguration {
     private long submitPending(Plan plan) {
         RegistrySnapshot registry = connection.readRegistry();
         long number = connection.submitPendingPlan(plan, registry);
-        notifyConfigChanged(registry, number, eraStatus);
+        notifyConfigChanged(registry.afterPlan(number), eraStatus);
         return number;
     }
 
-    private void notifyConfigChanged(RegistrySnapshot registry, long number, AdminResult.EraStatus era) {
-        listener.configChanged(connection.buildConfig(
-                new RegistrySnapshot(number, registry.requiredSignatures(), registry.registrations()), era));
+    private void notifyConfigChanged(RegistrySnapshot registry, AdminResult.EraStatus era) {
+        listener.configChanged(connection.buildConfig(registry, era));
     }
 
     private void notifyPendingSigned(Plan plan, ClusterConfig active) {

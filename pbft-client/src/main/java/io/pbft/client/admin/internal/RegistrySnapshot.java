@@ -16,7 +16,17 @@ public record RegistrySnapshot(long configurationNumber, int requiredSignatures,
         return registrations.stream().filter(entry -> entry.id() == id).findFirst();
     }
 
-    /** Returns the registry after the change with the given number has replaced one entry. */
+    /** Returns whether no other change lies between this version and the change with the given number. */
+    public boolean directlyPrecedes(long nextNumber) {
+        return nextNumber == configurationNumber + 1;
+    }
+
+    /** Returns the registry after a plan. If other changes came first, they are unknown, so it keeps its older number. */
+    RegistrySnapshot afterPlan(long nextNumber) {
+        return directlyPrecedes(nextNumber) ? new RegistrySnapshot(nextNumber, requiredSignatures, registrations) : this;
+    }
+
+    /** Returns the registry after one entry was replaced. It is complete only if {@link #directlyPrecedes} holds. */
     public RegistrySnapshot withRegistration(long nextNumber, Registration next) {
         return new RegistrySnapshot(
                 nextNumber,
