@@ -8,14 +8,29 @@ import io.pbft.cli.CommandRun;
 import io.pbft.cli.Eventually;
 import io.pbft.cli.Replicas;
 import io.pbft.cli.cluster.ClusterDirectory;
+import io.pbft.client.admin.AdminClient;
+import io.pbft.client.admin.internal.AdminConnection;
+import io.pbft.client.admin.internal.Reconfiguration;
+import io.pbft.client.admin.internal.RegistrySnapshot;
+import io.pbft.crypto.Bytes;
+import io.pbft.crypto.Digest;
+import io.pbft.crypto.Ed25519;
+import io.pbft.crypto.KeyFiles;
+import io.pbft.crypto.PublicKey;
+import io.pbft.protocol.ClusterConfig;
 import io.pbft.protocol.ConfigException;
+import io.pbft.protocol.governance.Organization;
 import io.pbft.replica.kv.KvStateMachine;
 import io.pbft.replica.server.NewCluster;
 import io.pbft.support.text.Json;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
 import java.util.function.Consumer;
+import java.util.stream.IntStream;
 import org.junit.jupiter.api.AutoClose;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Tag;
@@ -37,6 +52,7 @@ class EditedClientsTest {
         file = dir.resolve("cluster.json");
         NewCluster.local(4).withClients(2).in(dir);
         replicas.start(dir, 3, new KvStateMachine());
+        Eventually.holds("the file is recorded", () -> Files.exists(dir.resolve("replica-3/cluster.started.json")));
     }
 
     private static void deleteClient(ObjectNode json) {
@@ -56,6 +72,18 @@ class EditedClientsTest {
             replicas.start(dir, id, new KvStateMachine());
         }
         replicas.awaitEra(0);
+    }
+
+    private ClusterConfig config() {
+        return ClusterConfig.read(file, new Ed25519());
+    }
+
+    private List<Bytes> adminKeys() {
+        return List.of(KeyFiles.readPrivate(dir.resolve("admin-0/key.pem")));
+    }
+
+    private static PublicKey key(String name) {
+        return new Ed25519().signer(Digest.of(Bytes.utf8(name)).toBytes()).publicKey();
     }
 
     private String doctor() {
@@ -83,6 +111,64 @@ class EditedClientsTest {
             json.withObjectProperty("parameters").put("pipelineDepth", 7);
             ((ObjectNode) json.withArrayProperty("replicas").get(0)).put("host", "localhost");
         });
+    }
+
+    @Test
+    void fileThatTheStateHasNotConfirmedCannotExcludeTheCorrectOne() throws IOException {
+        String original = Files.readString(file);
+        Consumer<ObjectNode> later = json -> json.withObjectProperty("administrators").put("configuration", 2);
+
+        restartWith(original, later.andThen(EditedClientsTest::deleteClient));
+        restartWith(original, later);
+
+        assertThatThrownBy(() -> restartWith(original, EditedClientsTest::deleteClient))
+                .isInstanceOf(ConfigException.class);
+    }
+
+    @Test
+    @Tag("slow")
+    void reconfigurationDuringAClientChangeWritesAConsistentFile() {
+        startPeers();
+        replicas.awaitConnected();
+        List<ClusterConfig> written = new ArrayList<>();
+        try (AdminConnection racing = new AdminConnection(config(), adminKeys(), Duration.ofSeconds(30)) {
+            @Override
+            public RegistrySnapshot readRegistry() {
+                RegistrySnapshot read = super.readRegistry();
+                CommandRun add = CommandRun.of("client", "add", "--dir", dir, "--accept-risks");
+                assertThat(add.exit()).as(add.err()).isZero();
+                return read;
+            }
+        }) {
+            Reconfiguration change = new Reconfiguration(racing, new Reconfiguration.Listener() {
+                @Override
+                public void configChanged(ClusterConfig config) {
+                    written.add(config);
+                }
+            });
+            change.applyAndAwaitEra(config().replicas(), config().parameters());
+
+            assertThat(written).singleElement().satisfies(config -> assertThat(config.clients())
+                    .hasSameSizeAs(racing.readRegistry(config.administrators().configuration()).clients()));
+        }
+    }
+
+    @Test
+    @Tag("slow")
+    void deletedInitialClientIsOnlyAFindingUnderACharter() throws IOException {
+        startPeers();
+        replicas.awaitConnected();
+        try (AdminClient admin = AdminClient.connect(config(), adminKeys())) {
+            admin.adoptCharter(3, IntStream.range(0, 4)
+                    .mapToObj(id -> new Organization(id, "org" + id, key("approval" + id), key("operator" + id), List.of(id)))
+                    .toList());
+        }
+        replicas.awaitEra(1);
+        String original = Files.readString(file);
+
+        restartWith(original, EditedClientsTest::deleteClient);
+        Eventually.holds("the doctor reports the edit", () -> doctor().contains("[CLIENTS_EDITED]"));
+        assertThat(doctor()).containsOnlyOnce("[CLIENTS_EDITED]");
     }
 
     @Test

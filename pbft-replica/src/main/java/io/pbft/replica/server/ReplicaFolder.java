@@ -35,7 +35,7 @@ import org.slf4j.LoggerFactory;
  * terms               the execution parameters
  * cluster.last.json   the last cluster.json that all replicas agreed on
  * cluster.first.json  the initial configuration, if the replicated state defines the clients
- * cluster.started.json  the configuration of the last start, which reveals an edit of the clients
+ * cluster.started.json  the last cluster.json that matched the state, which reveals an edit of the clients
  * cluster.era.json    the configuration of the newest era, after a reconfiguration
  * era-N, eras-N       the transition proofs, served to nodes that were offline
  * key.next.pem        the private key for the next era

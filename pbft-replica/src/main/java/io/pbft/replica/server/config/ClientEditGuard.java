@@ -18,10 +18,12 @@ import java.util.function.LongFunction;
 /**
  * Detects a manual edit of the clients or administrators in {@code cluster.json}. It has no effect, because the replicated
  * state defines them, so a deleted client would keep its access. Every command that changes them raises the configuration
- * number. A file under a charter has no such number.
+ * number.
  *
- * <p>A start fails if the file contradicts that of the previous start. Any other edit shows only in a comparison with
- * the replicated state, which the running replica reports.
+ * <p>The running replica compares the file with the replicated state. It reports a difference, and otherwise records the
+ * file. A later start fails if its file contradicts that record, so a correct file is never refused.
+ *
+ * <p>A file under a charter has no number, so an edit usually looks like an older file and never prevents a start.
  */
 public final class ClientEditGuard {
     public static final String REMEDY = "Undo the edit, and make the change on the running cluster with"
@@ -30,22 +32,23 @@ public final class ClientEditGuard {
     private final ReplicaFolder directory;
     private final ClusterConfig cluster;
     private final Path record;
-    private final boolean applies;
+    private final boolean usesRecord;
 
     private boolean comparedWithState;
     private volatile boolean edited;
 
-    public ClientEditGuard(ReplicaFolder directory, ClusterConfig cluster) {
+    /** @param followsEra whether an earlier era of this process has already checked the file */
+    public ClientEditGuard(ReplicaFolder directory, ClusterConfig cluster, boolean followsEra) {
         this.directory = directory;
         this.cluster = cluster;
         this.record = directory.path().resolve("cluster.started.json");
-        this.applies = cluster.administrators().exist() && !cluster.charter().exists();
+        this.usesRecord = !followsEra && cluster.administrators().exist() && !cluster.charter().exists();
     }
 
-    /** @throws ConfigException if the previous start had the same configuration number, but different keys */
+    /** @throws ConfigException if an earlier start had the same configuration number, but different keys */
     public void requireUnedited() {
         // The initial clients may change until the first start.
-        if (!applies || DirectoryMarkers.hasNeverStarted(directory)) {
+        if (!usesRecord || DirectoryMarkers.hasNeverStarted(directory)) {
             return;
         }
         recorded()
@@ -58,17 +61,9 @@ public final class ClientEditGuard {
                     throw new ConfigException(
                             "cluster configuration",
                             field,
-                            "they differ from those of the previous start, which are in " + record + ". An edit of"
-                                    + " cluster.json neither grants nor revokes access. " + REMEDY
-                                    + " If the edit is in that earlier file instead, delete it");
+                            "they differ from those of an earlier start, which are in " + record + ". An edit of"
+                                    + " cluster.json neither grants nor revokes access. " + REMEDY);
                 });
-    }
-
-    /** Records a configuration that has passed all checks. */
-    public void recordStart() {
-        if (applies) {
-            DurableFile.write(record, cluster.toJson().getBytes(StandardCharsets.UTF_8));
-        }
     }
 
     /**
@@ -77,9 +72,9 @@ public final class ClientEditGuard {
      * @param registrationsAt returns the registrations of a configuration number, or none if it is in the future
      */
     public void compareWithState(LongFunction<List<Registration>> registrationsAt) {
-        List<Registration> agreed = applies && !comparedWithState
-                ? registrationsAt.apply(cluster.administrators().configuration())
-                : List.of();
+        List<Registration> agreed = comparedWithState
+                ? List.of()
+                : registrationsAt.apply(cluster.administrators().configuration());
         if (agreed.isEmpty()) {
             return;
         }
@@ -92,10 +87,13 @@ public final class ClientEditGuard {
                 .filter(Registration::isAdministrator)
                 .map(Registration::key)
                 .toList();
-        if (differingField(clients, administrators).isPresent()) {
-            // The next start must accept the correct file.
-            DurableFile.delete(record);
+        if (cluster.charter().exists()) {
+            // These are the initial clients. Every command writes at least those, or none at all.
+            edited = !cluster.clients().isEmpty() && cluster.clients().size() < clients.size();
+        } else if (differingField(clients, administrators).isPresent()) {
             edited = true;
+        } else if (usesRecord) {
+            DurableFile.write(record, cluster.toJson().getBytes(StandardCharsets.UTF_8));
         }
     }
 

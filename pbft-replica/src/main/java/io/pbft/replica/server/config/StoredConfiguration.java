@@ -37,10 +37,6 @@ import java.util.stream.Stream;
 public final class StoredConfiguration {
     private static final String ERROR_SOURCE_NAME = "cluster configuration";
 
-    private static final String MANUAL_EDIT_MESSAGE =
-            "they were edited by hand, which has no effect. Change them on the running cluster with"
-                    + " pbft client and pbft key. The cluster started with the ";
-
     private static final String NO_REJOIN_ADVICE = "Do not start it with --rejoin for this";
 
     private final ReplicaFolder directory;
@@ -50,7 +46,6 @@ public final class StoredConfiguration {
     private final List<ClientInfo> earlierClients;
 
     private final List<ExecutionParameters> parameterHistory;
-    private Optional<String> ignoredEditWarning = Optional.empty();
 
     private final ClusterConfig initialConfig;
 
@@ -202,16 +197,13 @@ public final class StoredConfiguration {
         if (edited.isPresent() && DirectoryMarkers.hasNeverStarted(directory)) {
             throw changedFieldException(
                     edited.get(),
-                    MANUAL_EDIT_MESSAGE + describeClients(first)
+                    "they were edited by hand, which has no effect. Change them on the running cluster with"
+                            + " pbft client and pbft key. The cluster started with the "
+                            + first.clients().size() + " clients of " + directory.firstCluster()
                             + ". Restore the previous value. Alternatively, if no replica of this"
                             + " cluster has ever run, delete that file in all data directories, so that"
                             + " the cluster starts from cluster.json");
         }
-        ignoredEditWarning = edited.map(field -> field + ": " + MANUAL_EDIT_MESSAGE + describeClients(first));
-    }
-
-    private String describeClients(ClusterConfig first) {
-        return first.clients().size() + " clients of " + directory.firstCluster();
     }
 
     /** Returns the field that was edited by hand, if any. Commands would have raised the configuration number. */
@@ -308,10 +300,5 @@ public final class StoredConfiguration {
     /** Returns the service that the replica runs. */
     ServiceIdentity service() {
         return ServiceIdentity.read(directory);
-    }
-
-    /** Describes a manual edit of {@code cluster.json} that has no effect, if there is one. */
-    public Optional<String> ignoredEditWarning() {
-        return ignoredEditWarning;
     }
 }

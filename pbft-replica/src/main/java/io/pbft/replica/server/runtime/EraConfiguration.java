@@ -14,7 +14,6 @@ import io.pbft.replica.core.Config;
 import io.pbft.replica.core.Recovered;
 import io.pbft.replica.core.replicated.StoredSettings;
 import io.pbft.replica.server.ReplicaFolder;
-import io.pbft.replica.server.ReplicaServer;
 import io.pbft.replica.server.config.ClientEditGuard;
 import io.pbft.replica.server.config.FormerMembers;
 import io.pbft.replica.server.config.JarServices;
@@ -28,16 +27,12 @@ import java.util.Set;
 import java.util.function.BooleanSupplier;
 import java.util.function.Supplier;
 import java.util.stream.Collectors;
-import org.slf4j.Logger;
-import org.slf4j.LoggerFactory;
 
 /**
  * Derives the configuration of the core, the verifier and the transport for one era. It combines the cluster
  * configuration with the settings and eras that the replica has stored in its folder.
  */
 final class EraConfiguration {
-    private static final Logger LOG = LoggerFactory.getLogger(ReplicaServer.class);
-
     /** The size of the signature cache, which fits the votes of 31 replicas for a full window, plus requests. */
     private static final int VERIFIER_CACHE_ENTRIES = 32_768;
 
@@ -45,6 +40,7 @@ final class EraConfiguration {
     private final ClusterConfig cluster;
     private final ReplicaFolder directory;
     private final JarServices services;
+    private final ClientEditGuard editGuard;
     private final StoredConfiguration storedConfig;
     private final PeerConfigTracker peerConfigs;
 
@@ -55,16 +51,14 @@ final class EraConfiguration {
         this.id = id;
         this.cluster = cluster;
         this.directory = directory;
-        ClientEditGuard editGuard = new ClientEditGuard(directory, cluster);
-        if (!followsEra) {
-            editGuard.requireUnedited();
-        }
+        this.editGuard = new ClientEditGuard(directory, cluster, followsEra);
+        editGuard.requireUnedited();
         this.storedConfig = new StoredConfiguration(directory, cluster, followsEra);
-        if (!followsEra) {
-            editGuard.recordStart();
-        }
-        storedConfig.ignoredEditWarning().ifPresent(warning -> LOG.warn("replica {}: cluster.json: {}", id, warning));
         this.peerConfigs = new PeerConfigTracker(id, cluster, storedConfig, services.builds());
+    }
+
+    ClientEditGuard editGuard() {
+        return editGuard;
     }
 
     /** Returns the tracker that compares this configuration with those of the peers. */

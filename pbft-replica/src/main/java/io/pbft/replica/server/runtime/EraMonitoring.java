@@ -8,7 +8,6 @@ import io.pbft.replica.ledger.VoterLedger;
 import io.pbft.replica.server.ReplicaStatus;
 import io.pbft.replica.server.admin.AdminEndpoint;
 import io.pbft.replica.server.admin.ServerMetrics;
-import io.pbft.replica.server.config.ClientEditGuard;
 import io.pbft.replica.server.config.PeerConfigTracker;
 import io.pbft.replica.server.disk.CertifiedCheckpoint;
 import io.pbft.replica.server.doctor.ClusterHealth;
@@ -35,11 +34,11 @@ final class EraMonitoring {
             CoreLoop loop,
             EraStorage eraStorage,
             Transport transport,
-            PeerConfigTracker peerConfigs) {
+            EraConfiguration configuration) {
         this.context = context;
         this.loop = loop;
         this.eraStorage = eraStorage;
-        this.peerConfigs = peerConfigs;
+        this.peerConfigs = configuration.peerConfigs();
         this.diskWatchdog = new DiskWatchdog(
                 context.id,
                 context.directory.journal(),
@@ -55,7 +54,7 @@ final class EraMonitoring {
                 context.id, context.cluster, transport::send, this::status, context.directory.path()));
         ReplicaDriver driver = context.driver();
         RegistryReporter registry =
-                new RegistryReporter(driver, new ClientEditGuard(context.directory, context.cluster));
+                new RegistryReporter(driver, configuration.editGuard());
         loop.setOnReport(registry::update);
         clusterMonitor.setSettingsSource(registry::settings);
         clusterMonitor.setHighestCommitSource(() -> highestCommit(driver));

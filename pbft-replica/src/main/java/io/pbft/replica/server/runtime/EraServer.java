@@ -125,7 +125,7 @@ public final class EraServer implements AutoCloseable {
             EraCore.StartParameters start =
                     new EraCore.StartParameters(config, sealer(scheme, privateKey), stateMachine, disk, recovered);
             this.core = new EraCore(context, start, network, outbox, replies, listener, this::monitoring);
-            this.monitoring = new EraMonitoring(context, core.loop(), eraStorage, transport, neighbours);
+            this.monitoring = new EraMonitoring(context, core.loop(), eraStorage, transport, configuration);
 
             jars.checkActiveVersions();
             listener.onVersionsMayHaveChanged();

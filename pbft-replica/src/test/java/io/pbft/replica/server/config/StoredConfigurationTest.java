@@ -185,10 +185,10 @@ class StoredConfigurationTest {
                 "pbft client",
                 folder.firstCluster().toString(),
                 "delete that file");
-        assertThat(new StoredConfiguration(folder, made).ignoredEditWarning()).isEmpty();
+        new StoredConfiguration(folder, made);
         DirectoryMarkers.setStarted(folder);
-        assertThat(new StoredConfiguration(folder, edited).ignoredEditWarning())
-                .hasValueSatisfying(what -> assertThat(what).contains("clients", "by hand", "pbft client"));
+        assertThat(new StoredConfiguration(folder, edited).genesisRegistry().registrations())
+                .isEqualTo(new StoredConfiguration(folder, made).genesisRegistry().registrations());
 
         ClusterConfig other = new ClusterConfig(
                 Digest.ZERO, made.replicas(), made.clients(), made.parameters(), made.administrators());
