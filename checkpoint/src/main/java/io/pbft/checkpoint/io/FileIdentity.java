@@ -38,7 +38,8 @@ public record FileIdentity(long inode, long birthNanos) {
                 || Libc.call("statx", AT_FDCWD, file, 0, STATX_INO | STATX_BTIME, statx.array()) != 0) {
             return Optional.empty();
         }
-        // Btrfs on older kernels loses the birth time if it replays its log after a power cut.
+        // Before Linux commit 1ef94169db09 (2025), Btrfs left the birth time in its log uninitialized, so a replay
+        // after a power cut can replace it with an arbitrary value.
         boolean hasBirth = type != BTRFS && (statx.getInt(0) & STATX_BTIME) != 0;
         long birth = TimeUnit.SECONDS.toNanos(statx.getLong(BIRTH_OFFSET)) + statx.getInt(BIRTH_OFFSET + Long.BYTES);
         return Optional.of(new FileIdentity(statx.getLong(INODE_OFFSET), hasBirth ? birth : 0));

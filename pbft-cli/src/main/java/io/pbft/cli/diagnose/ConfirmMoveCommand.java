@@ -44,7 +44,7 @@ public final class ConfirmMoveCommand implements Callable<Integer> {
             }
         }
         List<Path> copies =
-                directories.stream().filter(each -> detector(each).isCopy()).toList();
+                directories.stream().filter(each -> detector(each).isUnconfirmed()).toList();
         risks.confirm(copies.stream()
                 .map(copy -> "If the replica has run since " + copy + " was copied, or ever runs from the original"
                         + " again, it can vote twice and undo acknowledged writes. Continue only if you copied the"

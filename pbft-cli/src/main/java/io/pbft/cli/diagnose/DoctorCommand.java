@@ -22,7 +22,6 @@ import io.pbft.replica.server.doctor.RiskChecks;
 import io.pbft.replica.server.doctor.StrictChecks;
 import io.pbft.replica.server.files.CopyDetector;
 import io.pbft.replica.server.files.DirectoryMarkers;
-import io.pbft.replica.server.files.RejoinMarker;
 import io.pbft.replica.server.status.ProbeResult;
 import io.pbft.support.Exit;
 import io.pbft.support.text.Json;
@@ -31,8 +30,10 @@ import java.io.PrintWriter;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
+import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Optional;
+import java.util.Set;
 import java.util.concurrent.Callable;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
@@ -88,32 +89,7 @@ public final class DoctorCommand implements Callable<Integer> {
         }
         List<Finding> findings = new ArrayList<>(health.findings());
         localDifferences(directory, health).ifPresent(text -> findings.replaceAll(each -> withDifferences(each, text)));
-        List<Integer> lostPromises = new ArrayList<>();
-        List<Integer> unreadable = new ArrayList<>();
-        List<Integer> inaccessible = new ArrayList<>();
-        for (ProbeResult probe : health.replicas()) {
-            if (probe.report() == null && !probe.silent() && directory.hostsReplica(probe.id())) {
-                ReplicaFolder folder = ReplicaFolder.of(directory.path(), probe.id());
-                Diagnosis.checkDiskSpace(probe.id(), freeBytes(folder)).ifPresent(findings::add);
-                LmdbStateStore.copyOnWriteFileSystem(folder.path())
-                        .flatMap(type -> Diagnosis.checkCopyOnWrite(probe.id(), type))
-                        .ifPresent(findings::add);
-                checkCopy(cluster, probe.id(), folder).ifPresent(findings::add);
-                findings.addAll(
-                        checkDataDirectory(directory, cluster, probe.id(), lostPromises, unreadable, inaccessible));
-            }
-        }
-        // Without any other damage, the likely cause is that the wrong user runs this command.
-        if (!lostPromises.isEmpty() || !unreadable.isEmpty()) {
-            unreadable.addAll(inaccessible);
-        }
-        if (lostPromises.size() + unreadable.size() > cluster.quorum().faulty()) {
-            // No replica may rejoin until a remount has shown that the unreadable journals are intact.
-            lostPromises.addAll(unreadable);
-        }
-        if (!lostPromises.isEmpty()) {
-            findings.add(journalsLostFinding(directory, cluster, lostPromises));
-        }
+        checkStoppedReplicas(directory, cluster, health, findings);
         if (!cluster.charter().exists() && Files.exists(directory.droppedCharterMarker())) {
             findings.add(CharterChecks.dropped(directory.droppedCharterMarker()));
         }
@@ -141,6 +117,41 @@ public final class DoctorCommand implements Callable<Integer> {
             return Exit.UNREACHABLE;
         }
         return findings.isEmpty() ? Exit.OK : Exit.NEGATIVE_RESULT;
+    }
+
+    private static void checkStoppedReplicas(
+            ClusterDirectory directory, ClusterConfig cluster, ClusterHealth health, List<Finding> findings) {
+        List<Integer> lostPromises = new ArrayList<>();
+        List<Integer> unreadable = new ArrayList<>();
+        List<Integer> inaccessible = new ArrayList<>();
+        List<Integer> copied = new ArrayList<>();
+        for (ProbeResult probe : health.replicas()) {
+            if (probe.report() == null && !probe.silent() && directory.hostsReplica(probe.id())) {
+                ReplicaFolder folder = ReplicaFolder.of(directory.path(), probe.id());
+                Diagnosis.checkDiskSpace(probe.id(), freeBytes(folder)).ifPresent(findings::add);
+                LmdbStateStore.copyOnWriteFileSystem(folder.path())
+                        .flatMap(type -> Diagnosis.checkCopyOnWrite(probe.id(), type))
+                        .ifPresent(findings::add);
+                if (new CopyDetector(folder).isCopy()) {
+                    copied.add(probe.id());
+                }
+                findings.addAll(
+                        checkDataDirectory(directory, cluster, probe.id(), lostPromises, unreadable, inaccessible));
+            }
+        }
+        Set<Integer> doubtful = new LinkedHashSet<>(lostPromises);
+        doubtful.addAll(unreadable);
+        doubtful.addAll(copied);
+        // Without any other damage, the likely cause is that the wrong user runs this command.
+        if (!doubtful.isEmpty()) {
+            doubtful.addAll(inaccessible);
+        }
+        // No replica may then rejoin until a remount or a confirmed move has shown that enough journals are intact.
+        boolean tooMany = doubtful.size() > cluster.quorum().faulty();
+        copied.forEach(id -> findings.add(copiedFinding(directory, cluster, id, tooMany)));
+        if (tooMany || !lostPromises.isEmpty()) {
+            findings.add(journalsLostFinding(directory, cluster, tooMany ? List.copyOf(doubtful) : lostPromises));
+        }
     }
 
     private void checkRisks(ClusterConfig cluster, ClusterHealth health, List<Finding> findings) {
@@ -247,10 +258,11 @@ public final class DoctorCommand implements Callable<Integer> {
             return new Finding(
                     true,
                     Finding.Kind.TOO_MANY_JOURNALS_LOST.summary(),
-                    "The journals of replicas " + replicas + " are missing, corrupt or unreadable, but the cluster"
-                            + " tolerates only " + cluster.quorum().faulty() + ".",
+                    "The journals of replicas " + replicas + " are missing, corrupt, unreadable or copied, but the"
+                            + " cluster tolerates only " + cluster.quorum().faulty() + ".",
                     "Start none of them with --rejoin, because acknowledged writes could be lost. Put their journals"
-                            + " back if you still have them, and remount the volumes of unreadable ones."
+                            + " back if you still have them, and remount the volumes of unreadable ones. If a"
+                            + " directory was copied after its replica's last stop, run 'pbft confirm-move' on it."
                             + " Otherwise, create a new cluster from a backup: "
                             + (cluster.charter().exists() ? "pbft genesis build --backup" : "pbft restore"));
         }
@@ -261,7 +273,7 @@ public final class DoctorCommand implements Callable<Integer> {
                 "This command cannot check the journals on other machines, so first run it on the machine of every"
                         + " stopped replica. If the cluster has lost more than "
                         + cluster.quorum().faulty()
-                        + " in total, including unreadable ones and those of rejoining replicas,"
+                        + " in total, including unreadable or copied ones and those of rejoining replicas,"
                         + " do not rejoin, because acknowledged"
                         + " writes could be lost. Otherwise, start these replicas once, one at a time, while all"
                         + " their peers are running: "
@@ -271,15 +283,15 @@ public final class DoctorCommand implements Callable<Integer> {
                         + "." + Diagnosis.SERVICE_HINT);
     }
 
-    private static Optional<Finding> checkCopy(ClusterConfig cluster, int id, ReplicaFolder folder) {
-        CopyDetector detector = new CopyDetector(folder);
-        return detector.isCopy() && !new RejoinMarker(folder).isSet()
-                ? Optional.of(new Finding(
-                        false,
-                        Finding.Kind.DATA_DIRECTORY_COPIED.summary(id),
-                        "The inode or birth time of journal.mark differs from the value that the replica recorded.",
-                        detector.remedy(id, cluster.quorum().faulty())))
-                : Optional.empty();
+    private static Finding copiedFinding(ClusterDirectory directory, ClusterConfig cluster, int id, boolean tooMany) {
+        CopyDetector detector = new CopyDetector(ReplicaFolder.of(directory.path(), id));
+        return new Finding(
+                false,
+                Finding.Kind.DATA_DIRECTORY_COPIED.summary(id),
+                "Its journal.mark is missing, or lacks the inode and birth time that the replica recorded.",
+                tooMany
+                        ? "Follow the finding on lost journals."
+                        : detector.remedy(id, cluster.quorum().faulty()));
     }
 
     private static long freeBytes(ReplicaFolder replicaFolder) {

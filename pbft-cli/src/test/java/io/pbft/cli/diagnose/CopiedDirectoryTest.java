@@ -113,6 +113,42 @@ class CopiedDirectoryTest {
     }
 
     @Test
+    void copyWithoutAMarkNeedsAConfirmation() throws IOException {
+        restoreFromFileBackup();
+        Files.delete(data.resolve("journal.mark"));
+        assertRefused();
+        assertRefused();
+
+        assertThat(CommandRun.of("confirm-move", "--accept-risks", data).out()).contains("Confirmed the move");
+        start(false);
+        restoreFromFileBackup();
+        assertRefused();
+    }
+
+    @Test
+    void confirmationDeletesARecordThatItCannotCheck() throws IOException {
+        // Files in /proc have no identity.
+        Files.delete(data.resolve("journal.mark"));
+        Files.createSymbolicLink(data.resolve("journal.mark"), Path.of("/proc/version"));
+        assertThat(isCopy()).isFalse();
+
+        assertThat(CommandRun.of("confirm-move", "--accept-risks", data).out()).contains("Confirmed the move");
+        assertThat(data.resolve("journal/identity")).doesNotExist();
+    }
+
+    @Test
+    void doctorCountsEachCopyAsOneLostJournal() throws IOException {
+        ReplicaServer.fromDirectory(dir, 1, new KvStateMachine(), ServerOptions.DEFAULT).close();
+        restoreFromFileBackup();
+        assertThat(CommandRun.of("doctor", "--dir", dir).out()).contains("once with --rejoin").doesNotContain("_LOST]");
+
+        Directories.delete(dir.resolve("replica-1/journal"));
+        assertThat(CommandRun.of("doctor", "--dir", dir).out())
+                .contains("[TOO_MANY_JOURNALS_LOST]", "[DATA_DIRECTORY_COPIED]", "[1, 2]", "pbft confirm-move")
+                .doesNotContain("once with --rejoin", "[JOURNAL_LOST]");
+    }
+
+    @Test
     void renamedOrTouchedOriginalIsNoCopy() throws IOException {
         dir = Files.move(dir, temp.resolve("renamed"));
         data = dir.resolve("replica-2");
@@ -132,15 +168,13 @@ class CopiedDirectoryTest {
     }
 
     @Test
-    void startRecordsTheIdentityAnewIfTheRecordOrTheMarkIsLost() throws IOException {
+    void startRecordsTheIdentityAnewIfTheRecordIsLost() throws IOException {
         Path record = data.resolve("journal/identity");
         byte[] corrupt = Files.readAllBytes(record);
         corrupt[7] ^= 1;
         Files.write(record, corrupt);
         start(false);
         Files.delete(record);
-        start(false);
-        Files.delete(data.resolve("journal.mark"));
         start(false);
         assertThat(isCopy()).isFalse();
 

@@ -75,7 +75,6 @@ public final class StartupRecovery {
                             + " lost and its peers are healthy, start it once with --rejoin. To create"
                             + " a new cluster, run: pbft init");
         }
-        copyDetector.discardIfObsolete(rejoinMarker.isSet());
         if (copyDetector.isCopy()) {
             throw StorageFailure.damaged(
                     Part.JOURNAL,
@@ -108,7 +107,7 @@ public final class StartupRecovery {
                     directory.journal().toString(),
                     rejoinMarker.isSet());
             DirectoryMarkers.setStarted(directory);
-            copyDetector.recordIfAbsent();
+            copyDetector.recordAsOriginal();
             return new RecoveredStorage(disk, recovered);
         } catch (RuntimeException e) {
             disk.close();

@@ -21,20 +21,30 @@ public final class CopyDetector {
     private static final int VALUE_BYTES = 2 * Long.BYTES;
     private static final int FILE_BYTES = VALUE_BYTES + Integer.BYTES;
 
-    private final Path directory;
+    private final ReplicaFolder folder;
     private final Path mark;
     private final Path record;
 
     public CopyDetector(ReplicaFolder folder) {
-        this.directory = folder.path();
-        this.mark = directory.resolve("journal.mark");
+        this.folder = folder;
+        this.mark = folder.path().resolve("journal.mark");
         this.record = folder.journal().resolve("identity");
     }
 
-    /** Returns false if the directory is the original, or if either identity is unavailable. */
+    /**
+     * Returns whether the replica must not start. A record without a mark counts as a copy, because the record is written
+     * after the mark is durable, and removed before it. A rejoining replica does not rely on its journal.
+     */
     public boolean isCopy() {
+        return isUnconfirmed()
+                && (Files.notExists(mark) || FileIdentity.of(mark).isPresent())
+                && !new RejoinMarker(folder).isSet();
+    }
+
+    /** Returns whether there is a record that the mark contradicts, or that cannot be checked here. */
+    public boolean isUnconfirmed() {
         return recorded()
-                .flatMap(original -> FileIdentity.of(mark).filter(original::contradicts))
+                .filter(original -> FileIdentity.of(mark).map(original::contradicts).orElse(true))
                 .isPresent();
     }
 
@@ -43,26 +53,16 @@ public final class CopyDetector {
         return "If the directory was restored from a backup, or if you are unsure, start replica " + id
                 + " once with --rejoin. Rejoin at most f = " + faulty + " replicas, and if more were restored, follow"
                 + " docs/how-to/back-up-and-restore.md instead. If the directory was moved while the replica was"
-                + " stopped, and the original has not run since, run: pbft confirm-move " + directory;
+                + " stopped, and the original has not run since, run: pbft confirm-move " + folder.path();
     }
 
-    /** Deletes the record if the replica rejoins, or if opening the journal will create a new mark. */
-    public void discardIfObsolete(boolean rejoining) {
-        if (rejoining || Files.notExists(mark)) {
-            DurableFile.delete(record);
-        }
-    }
-
-    /** Call this once the journal is open, because the mark is then durable. */
-    public void recordIfAbsent() {
-        if (recorded().isEmpty()) {
-            recordAsOriginal();
-        }
-    }
-
-    /** Makes this directory the original, from which later copies differ. */
+    /** Makes this directory the original, from which later copies differ. The mark must be durable if it exists. */
     public void recordAsOriginal() {
-        FileIdentity.of(mark).ifPresent(identity -> DurableFile.write(record, encode(identity)));
+        if (recorded().isEmpty() || isUnconfirmed()) {
+            FileIdentity.of(mark)
+                    .ifPresentOrElse(
+                            identity -> DurableFile.write(record, encode(identity)), () -> DurableFile.delete(record));
+        }
     }
 
     /** Treats a corrupt or unreadable record as absent, because it is no evidence of a copy. */
