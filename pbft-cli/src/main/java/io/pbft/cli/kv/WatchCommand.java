@@ -95,7 +95,8 @@ public final class WatchCommand implements Callable<Integer> {
     public Integer call() throws Exception {
         if (options.requestsReceipt()) {
             throw CliException.usage(
-                    "a receipt does not apply to watch. Request it with the command that makes the" + " change");
+                    "--receipt does not apply to watch, nor does --receipt-from-era. Request the receipt"
+ + " with the command that makes the change");
         }
         if (limit.orElse(1L) < 1) {
             throw CliException.usage("--limit: expected at least 1, found " + limit.get());
