@@ -43,8 +43,9 @@ public final class ConfirmMoveCommand implements Callable<Integer> {
                         + ". Specify the data directory of a replica that has run, such as D/replica-2");
             }
         }
-        List<Path> copies =
-                directories.stream().filter(each -> detector(each).isUnconfirmed()).toList();
+        List<Path> copies = directories.stream()
+                .filter(each -> detector(each).isUnconfirmed())
+                .toList();
         risks.confirm(copies.stream()
                 .map(copy -> "If the replica has run since " + copy + " was copied, or ever runs from the original"
                         + " again, it can vote twice and undo acknowledged writes. Continue only if you copied the"

@@ -96,7 +96,7 @@ public final class WatchCommand implements Callable<Integer> {
         if (options.requestsReceipt()) {
             throw CliException.usage(
                     "--receipt does not apply to watch, nor does --receipt-from-era. Request the receipt"
- + " with the command that makes the change");
+                            + " with the command that makes the change");
         }
         if (limit.orElse(1L) < 1) {
             throw CliException.usage("--limit: expected at least 1, found " + limit.get());

@@ -1,23 +1,21 @@
 package io.pbft.cli.backup;
 
-import io.pbft.cli.support.InputFile;
-import io.pbft.support.cluster.KnownEras;
-import io.pbft.cli.cluster.ClusterDirectory;
-import java.io.Writer;
-import java.io.PrintWriter;
-import java.io.InputStream;
-import java.util.Optional;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.pbft.cli.ClusterFixture;
-import io.pbft.cli.CommandRun;
+import io.pbft.cli.cluster.ClusterDirectory;
 import io.pbft.cli.released.ReleasedArchive;
+import io.pbft.cli.support.InputFile;
 import io.pbft.replica.server.ReplicaFolder;
+import io.pbft.support.cluster.KnownEras;
 import java.io.IOException;
+import java.io.InputStream;
+import java.io.PrintWriter;
+import java.io.Writer;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.util.ArrayList;
 import java.util.List;
+import java.util.Optional;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.io.TempDir;
@@ -74,7 +72,8 @@ class ReleasedJournalTest {
             return new BackupCheck.Reader(Optional.of(known), options, dir, new PrintWriter(Writer.nullWriter()))
                     .read(in, "read", entry -> {
                         if (!entry.system()) {
-                            entries.append(entry.key().toUtf8()).append(entry.value().toUtf8());
+                            entries.append(entry.key().toUtf8())
+                                    .append(entry.value().toUtf8());
                         }
                     })
                     .warnings();

@@ -138,9 +138,12 @@ class CopiedDirectoryTest {
 
     @Test
     void doctorCountsEachCopyAsOneLostJournal() throws IOException {
-        ReplicaServer.fromDirectory(dir, 1, new KvStateMachine(), ServerOptions.DEFAULT).close();
+        ReplicaServer.fromDirectory(dir, 1, new KvStateMachine(), ServerOptions.DEFAULT)
+                .close();
         restoreFromFileBackup();
-        assertThat(CommandRun.of("doctor", "--dir", dir).out()).contains("once with --rejoin").doesNotContain("_LOST]");
+        assertThat(CommandRun.of("doctor", "--dir", dir).out())
+                .contains("once with --rejoin")
+                .doesNotContain("_LOST]");
 
         Directories.delete(dir.resolve("replica-1/journal"));
         assertThat(CommandRun.of("doctor", "--dir", dir).out())

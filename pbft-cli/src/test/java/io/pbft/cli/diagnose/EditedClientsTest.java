@@ -116,7 +116,8 @@ class EditedClientsTest {
     @Test
     void fileThatTheStateHasNotConfirmedCannotExcludeTheCorrectOne() throws IOException {
         String original = Files.readString(file);
-        Consumer<ObjectNode> later = json -> json.withObjectProperty("administrators").put("configuration", 2);
+        Consumer<ObjectNode> later =
+                json -> json.withObjectProperty("administrators").put("configuration", 2);
 
         restartWith(original, later.andThen(EditedClientsTest::deleteClient));
         restartWith(original, later);
@@ -148,8 +149,12 @@ class EditedClientsTest {
             });
             change.applyAndAwaitEra(config().replicas(), config().parameters());
 
-            assertThat(written).singleElement().satisfies(config -> assertThat(config.clients())
-                    .hasSameSizeAs(racing.readRegistry(config.administrators().configuration()).clients()));
+            assertThat(written)
+                    .singleElement()
+                    .satisfies(config -> assertThat(config.clients())
+                            .hasSameSizeAs(
+                                    racing.readRegistry(config.administrators().configuration())
+                                            .clients()));
         }
     }
 
@@ -159,9 +164,12 @@ class EditedClientsTest {
         startPeers();
         replicas.awaitConnected();
         try (AdminClient admin = AdminClient.connect(config(), adminKeys())) {
-            admin.adoptCharter(3, IntStream.range(0, 4)
-                    .mapToObj(id -> new Organization(id, "org" + id, key("approval" + id), key("operator" + id), List.of(id)))
-                    .toList());
+            admin.adoptCharter(
+                    3,
+                    IntStream.range(0, 4)
+                            .mapToObj(id -> new Organization(
+                                    id, "org" + id, key("approval" + id), key("operator" + id), List.of(id)))
+                            .toList());
         }
         replicas.awaitEra(1);
         String original = Files.readString(file);

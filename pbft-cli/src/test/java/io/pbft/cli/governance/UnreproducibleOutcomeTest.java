@@ -115,7 +115,11 @@ class UnreproducibleOutcomeTest {
     void restoreAppliesCertifiedOutcomesWithoutTheJar() throws Exception {
         assertThat(restoredValue(stopped)).isEqualTo("confirmed");
         assertThat(restoredValue(stopped, "--replay-service", jar)).isEqualTo("confirmed");
-        assertThat(export(stopped).err().lines()).filteredOn(line -> line.startsWith("Warning")).singleElement().asString().contains("Only the backups of 3 replicas");
+        assertThat(export(stopped).err().lines())
+                .filteredOn(line -> line.startsWith("Warning"))
+                .singleElement()
+                .asString()
+                .contains("Only the backups of 3 replicas");
         assertThat(verify(stopped)).contains("is valid", "certified outcome: 2");
         assertThat(export(stopped, "--changes").out())
                 .contains(Digest.of(Bytes.utf8("different")).toHex());

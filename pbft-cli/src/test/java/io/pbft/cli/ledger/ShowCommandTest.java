@@ -60,13 +60,13 @@ class ShowCommandTest {
                         .toArray());
     }
 
-    /** The digests are those of the output of release 0.4.0. */
+    /** The digests are those of the output of release 0.9.0, without the removed field {@code operation}. */
     @Test
     void jsonHasTheLinesAndValuesOfTheRelease() {
         assertThat(digestOfReleasedFields(charter))
-                .isEqualTo("92ad20d7bd3c4c9c36c0c206f3043c8a2744fcd0789a5ab8082805006d2e3a2d");
+                .isEqualTo("eeee2552359841fef34e695df3741066be7002cc402aea1acc26d53d4dae1789");
         assertThat(digestOfReleasedFields(services))
-                .isEqualTo("87d89be8be9611e0ed5575fdf9bf2a079d1749f76df3b2d4e33f6ac2d9196151");
+                .isEqualTo("b25528f705cd90df86bb6d9e2ffebd8f10534f98e941e6b048a6f83c9ce81656");
     }
 
     private String digestOfReleasedFields(Path root) {

@@ -23,7 +23,9 @@ public record RegistrySnapshot(long configurationNumber, int requiredSignatures,
 
     /** Returns the registry after a plan. If other changes came first, they are unknown, so it keeps its older number. */
     RegistrySnapshot afterPlan(long nextNumber) {
-        return directlyPrecedes(nextNumber) ? new RegistrySnapshot(nextNumber, requiredSignatures, registrations) : this;
+        return directlyPrecedes(nextNumber)
+                ? new RegistrySnapshot(nextNumber, requiredSignatures, registrations)
+                : this;
     }
 
     /** Returns the registry after one entry was replaced. It is complete only if {@link #directlyPrecedes} holds. */

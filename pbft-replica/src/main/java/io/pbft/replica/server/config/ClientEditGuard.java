@@ -42,7 +42,9 @@ public final class ClientEditGuard {
         this.directory = directory;
         this.cluster = cluster;
         this.record = directory.path().resolve("cluster.started.json");
-        this.usesRecord = !followsEra && cluster.administrators().exist() && !cluster.charter().exists();
+        this.usesRecord = !followsEra
+                && cluster.administrators().exist()
+                && !cluster.charter().exists();
     }
 
     /** @throws ConfigException if an earlier start had the same configuration number, but different keys */

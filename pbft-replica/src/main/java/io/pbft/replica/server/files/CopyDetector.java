@@ -44,7 +44,8 @@ public final class CopyDetector {
     /** Returns whether there is a record that the mark contradicts, or that cannot be checked here. */
     public boolean isUnconfirmed() {
         return recorded()
-                .filter(original -> FileIdentity.of(mark).map(original::contradicts).orElse(true))
+                .filter(original ->
+                        FileIdentity.of(mark).map(original::contradicts).orElse(true))
                 .isPresent();
     }
 

@@ -188,7 +188,8 @@ class StoredConfigurationTest {
         new StoredConfiguration(folder, made);
         DirectoryMarkers.setStarted(folder);
         assertThat(new StoredConfiguration(folder, edited).genesisRegistry().registrations())
-                .isEqualTo(new StoredConfiguration(folder, made).genesisRegistry().registrations());
+                .isEqualTo(
+                        new StoredConfiguration(folder, made).genesisRegistry().registrations());
 
         ClusterConfig other = new ClusterConfig(
                 Digest.ZERO, made.replicas(), made.clients(), made.parameters(), made.administrators());
