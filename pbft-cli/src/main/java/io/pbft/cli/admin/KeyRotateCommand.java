@@ -224,7 +224,7 @@ final class KeyRotateCommand implements Callable<Integer> {
         boolean isRetired = session.hasRotatedOwnKey();
         session.updateClusterJson(isRetired ? now.withRegistration(result.number(), next) : session.readRegistry());
         if (isRetired && !now.directlyPrecedes(result.number())) {
-            err().println("Warning: cluster.json may lack a concurrent change, which the retired key cannot read."
+            err().println("Note: cluster.json may lack a concurrent change, which the retired key cannot read."
                     + " Before a replica gets that file, the holder of the new key must repeat this command.");
         }
         err().println("Copy " + options.clusterDirectory().configFile() + " to the machine of " + node

@@ -3,18 +3,11 @@ package io.pbft.cli.backup;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.pbft.cli.ClusterFixture;
-import io.pbft.cli.cluster.ClusterDirectory;
 import io.pbft.cli.released.ReleasedArchive;
-import io.pbft.cli.support.InputFile;
 import io.pbft.replica.server.ReplicaFolder;
-import io.pbft.support.cluster.KnownEras;
 import java.io.IOException;
-import java.io.InputStream;
-import java.io.PrintWriter;
-import java.io.Writer;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.util.List;
 import java.util.Optional;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Tag;
@@ -48,7 +41,8 @@ class ReleasedJournalTest {
                 .toList();
         options.lastSeq = Optional.of(0L);
         StringBuilder limited = new StringBuilder();
-        assertThat(read(dir, backup, options, limited)).anyMatch(warning -> warning.contains("is left out"));
+        assertThat(BackupEntries.read(dir, backup, options, limited))
+                .anyMatch(warning -> warning.contains("is left out"));
         assertThat(limited)
                 .containsAnyOf(
                         version < 7
@@ -59,24 +53,7 @@ class ReleasedJournalTest {
         // Before release 0.3.0, the data directory does not show whether the replica was embedded.
         options.lastSeq = version < 3 ? Optional.of(Long.MAX_VALUE) : Optional.empty();
         StringBuilder whole = new StringBuilder();
-        read(dir, backup, options, whole);
+        BackupEntries.read(dir, backup, options, whole);
         assertThat(whole).contains("last-before-kill");
-    }
-
-    /** Appends the entries of all services, as a restore receives them, and returns the warnings. */
-    private static List<String> read(Path dir, Path backup, JournalOptions options, StringBuilder entries)
-            throws IOException {
-        ClusterDirectory cluster = new ClusterDirectory(dir);
-        KnownEras known = KnownEras.loadBeside(cluster.configFile(), cluster.readNewestConfig());
-        try (InputStream in = new InputFile(backup).open()) {
-            return new BackupCheck.Reader(Optional.of(known), options, dir, new PrintWriter(Writer.nullWriter()))
-                    .read(in, "read", entry -> {
-                        if (!entry.system()) {
-                            entries.append(entry.key().toUtf8())
-                                    .append(entry.value().toUtf8());
-                        }
-                    })
-                    .warnings();
-        }
     }
 }

@@ -198,9 +198,11 @@ class SurvivorBackupTest {
         assertThat(export("last-0", others.get(0), others.get(1), "--replay-service", jar, "--changes")
                         .err())
                 .contains("Obtain that jar", "--replay-service");
-        assertThat(export("last-0", others.get(0), others.get(1), "--replay-service", jar)
-                        .out())
-                .contains("second-answer");
+        JournalOptions journals =
+                new JournalOptions().with(List.of(temp.resolve("last-1"), temp.resolve("last-2")), List.of(jar));
+        StringBuilder entries = new StringBuilder();
+        BackupEntries.read(dir, temp.resolve("last-0"), journals, entries);
+        assertThat(entries).contains("second-answer");
         Path third = TestJars.pinned(temp, 3, "third-answer");
         assertThat(ClusterFixture.run(
                         "service",
