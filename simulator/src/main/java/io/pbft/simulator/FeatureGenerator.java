@@ -49,12 +49,18 @@ final class FeatureGenerator {
         SimOptions.Builder options = base.toBuilder().seed(seed);
         if (options.featureLevel.isEmpty() && !base.parties().hasCharter()) {
             int lowest = base.confirmOutcomes() ? JarRules.FIRST_LEVEL + 1 : FeatureLevel.BASE;
-            options.featureLevel = OptionalInt.of(generator.choose(LEVEL_STREAM, lowest, FeatureLevel.NEWEST));
+            options.featureLevel = OptionalInt.of(generator.chooseLevel(lowest));
         }
         SimOptions drawn = generator.chance(20) && base.parties().isEmpty()
                 ? generator.generate(options, swarm)
                 : swarm.apply(options.build());
         return drawn.featureLevel() > JarRules.FIRST_LEVEL ? generator.addConfirmation(drawn.toBuilder()) : drawn;
+    }
+
+    /** Gives the newest level an equal share of the seeds. The other seeds keep the level that they had without it. */
+    private int chooseLevel(int lowest) {
+        int newest = FeatureLevel.NEWEST;
+        return choose(LEVEL_STREAM + 1, lowest, newest) == newest ? newest : choose(LEVEL_STREAM, lowest, newest - 1);
     }
 
     /** Confirms outcomes in two seeds of three. In one of the two, the Byzantine replicas also falsify their OUTCOMEs. */

@@ -101,7 +101,7 @@ public final class ServiceTrial {
 
     public void run(long pauseMillisMax) throws IOException, InterruptedException {
         report.line("service", build.name() + ", version " + version);
-        Stream.of(NewApi.LEVEL_6, NewApi.LEVEL_5, NewApi.LEVEL_4)
+        Stream.of(NewApi.LEVEL_7, NewApi.LEVEL_6, NewApi.LEVEL_5, NewApi.LEVEL_4)
                 .flatMap(api -> jar.pinned().flatMap(pinned -> pinned.firstUseOfNewApi(api)).stream()
                         .map(use -> "feature level " + api.level() + ", for " + use))
                 .findFirst()

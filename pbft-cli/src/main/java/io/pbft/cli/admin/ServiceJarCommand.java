@@ -168,7 +168,7 @@ abstract class ServiceJarCommand implements Callable<Integer> {
         }
 
         private Action.ChangeJar warnOfOldRules(int level, Action.ChangeJar change) {
-            int needed = Feature.WORK_LIMITS.release().generation();
+            int needed = Feature.WORK_LIMITS.level();
             if (level < needed) {
                 String risk = "below feature level " + needed + ", this version gets no work limits, and"
                         + " replicas ignore its Multi-Release attribute and any @Nullable that it does not bundle."

@@ -136,7 +136,7 @@ record Signable(
                     + LayerChecks.CHECKED_VERSION + " later.");
         }
         int level = FeatureLevel.initial(genesis.clusterId());
-        if (Stream.of(Feature.values()).anyMatch(feature -> feature.release().generation() > level)) {
+        if (Stream.of(Feature.values()).anyMatch(feature -> !feature.isActiveAt(level))) {
             text.note("The cluster ID is that of an earlier release, so the newest features may be inactive."
                     + " Build the genesis with this release, or activate " + FeatureLevel.SERVICE + "="
                     + FeatureLevel.NEWEST + " later.");

@@ -26,7 +26,7 @@ public final class WorkLimitOptions {
 
     /** Returns a reminder if this change of a version introduces work limits. */
     public static Optional<String> noteOnActivation(String service, int from, int to) {
-        int level = Feature.WORK_LIMITS.release().generation();
+        int level = Feature.WORK_LIMITS.level();
         return service.equals(FeatureLevel.SERVICE) && from < level && to >= level
                 ? Optional.of(
                         "A pinned jar that is already active has no work limits until you activate its next version.")

@@ -85,7 +85,7 @@ final class ActiveSettings {
         this.store = store;
         this.clusterId = clusterId;
         StoredSettings initial = StoredSettings.initial(clusterId, genesisJars).withLevelAtLeast(initialLevel);
-        if (Feature.WORK_LIMITS.release().generation() <= initialLevel) {
+        if (Feature.WORK_LIMITS.isActiveAt(initialLevel)) {
             for (JarVersion jar : genesisJars) {
                 initial = initial.withRules(jar.service(), JarRules.atLevel(initialLevel, WorkLimits.DEFAULT));
             }
@@ -361,7 +361,7 @@ final class ActiveSettings {
         if (feature == Feature.LAYER_CHECKS) {
             return feature.isInitialIn(clusterId) || storedSettings.layerChecksActivated();
         }
-        return feature.release().generation() <= featureLevel();
+        return feature.isActiveAt(featureLevel());
     }
 
     /**

@@ -37,6 +37,9 @@ public final class NewApi {
     /** The API that release 0.7.0 lacks. */
     public static final NewApi LEVEL_6 = new NewApi(6, "new-api-6.txt");
 
+    /** The API that release 0.9.0 lacks. */
+    public static final NewApi LEVEL_7 = new NewApi(7, "new-api-7.txt");
+
     /** A jar can catch the error and store its message, so the text must not change. */
     private static final String ADVICE = "this API needs a jar that was activated at feature level ";
 
@@ -56,7 +59,7 @@ public final class NewApi {
     }
 
     public static List<NewApi> hiddenAt(int level) {
-        return Stream.of(LEVEL_4, LEVEL_5, LEVEL_6)
+        return Stream.of(LEVEL_4, LEVEL_5, LEVEL_6, LEVEL_7)
                 .filter(api -> api.level > level)
                 .toList();
     }
@@ -175,5 +178,13 @@ public final class NewApi {
 
     public static void missingField6() {
         throw new NoSuchFieldError(ADVICE + 6);
+    }
+
+    public static void missingMethod7() {
+        throw new NoSuchMethodError(ADVICE + 7);
+    }
+
+    public static void missingField7() {
+        throw new NoSuchFieldError(ADVICE + 7);
     }
 }

@@ -11,6 +11,8 @@ import java.util.stream.Stream;
  * features of the release that created it. A feature of a release after 0.5.0 otherwise becomes active when the cluster's
  * {@link FeatureLevel} reaches the generation of that release.
  *
+ * <p>These are the rules of the cluster. The rules that a pinned jar keeps from its activation are in {@code JarBehavior}.
+ *
  * <p>The earlier features each have their own activation, which must stay because ledgers record it. Do not copy them.
  */
 public enum Feature {
@@ -67,7 +69,10 @@ public enum Feature {
     /** If no active jar confirms outcomes, a change of a jar waits for a checkpoint, which earlier releases would not sign. */
     JAR_CHANGE_CHECKPOINTS(Release.V0_8),
     /** The activation of a pinned jar can set a minimum price for its calls in the batch budget. */
-    MINIMUM_PRICE(Release.V0_8);
+    MINIMUM_PRICE(Release.V0_8),
+
+    /** Replicas refuse an administrative change that did not run, and an outdated change of a jar forces no checkpoint. */
+    EXACT_VERDICTS(Release.V0_10);
 
     private final Release release;
     private final String reportedName;
@@ -92,6 +97,16 @@ public enum Feature {
 
     public Release release() {
         return release;
+    }
+
+    /** Returns the lowest feature level that has this feature. */
+    public int level() {
+        return release.generation();
+    }
+
+    /** Returns whether a cluster at this feature level has this feature, which must be of a release after 0.5.0. */
+    public boolean isActiveAt(int featureLevel) {
+        return featureLevel >= level();
     }
 
     /** Returns whether the release that created the cluster had this feature, so that it needs no activation. */

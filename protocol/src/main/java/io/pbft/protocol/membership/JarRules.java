@@ -21,7 +21,7 @@ import org.jetbrains.annotations.ApiStatus;
 @JsonIgnoreProperties(ignoreUnknown = true)
 public record JarRules(WorkLimits limits, int level, boolean confirmsOutcomes, int minSteps) {
     /** The level of an activation that recorded only limits. */
-    public static final int FIRST_LEVEL = Feature.WORK_LIMITS.release().generation();
+    public static final int FIRST_LEVEL = Feature.WORK_LIMITS.level();
 
     /** The highest minimum price, which is the whole budget of a batch. */
     public static final int MIN_STEPS_MAX = 1 << 23;
@@ -41,7 +41,7 @@ public record JarRules(WorkLimits limits, int level, boolean confirmsOutcomes, i
     }
 
     public boolean has(Feature feature) {
-        return feature.release().generation() <= level;
+        return feature.isActiveAt(level);
     }
 
     /** Returns whether the activation turned off a confirmation of outcomes that its level offers. */

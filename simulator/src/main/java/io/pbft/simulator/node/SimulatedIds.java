@@ -36,7 +36,7 @@ public final class SimulatedIds {
 
     private static int generationAt(int level) {
         return Stream.of(Feature.values())
-                .mapToInt(feature -> feature.release().generation())
+                .mapToInt(Feature::level)
                 .filter(generation -> generation <= level)
                 .reduce(FeatureLevel.BASE, Math::max);
     }

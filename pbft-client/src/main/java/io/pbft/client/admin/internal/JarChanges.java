@@ -76,7 +76,7 @@ public final class JarChanges {
     }
 
     void requireLimitsActive(JarVersion jar) {
-        if (featureLevel() < Feature.WORK_LIMITS.release().generation()) {
+        if (!Feature.WORK_LIMITS.isActiveAt(featureLevel())) {
             throw new AdminException(
                     Reason.INVALID_REQUEST,
                     "cannot activate " + jar.describe() + ", because it has its own work limits or uses API of release"
@@ -87,13 +87,13 @@ public final class JarChanges {
 
     /** Returns the change unless it has an option that the cluster's level lacks. */
     public static Action.ChangeJar requireSupported(Action.ChangeJar change, int level) {
-        if (!change.confirmsOutcomes() && level < Feature.JAR_LEVELS.release().generation()) {
+        if (!change.confirmsOutcomes() && !Feature.JAR_LEVELS.isActiveAt(level)) {
             throw new AdminException(
                     Reason.INVALID_REQUEST,
                     "cannot activate " + change.next().describe() + " with --no-confirm-outcomes, because the cluster"
                             + " lacks feature level 5. Omit the option, since this level confirms no outcomes");
         }
-        if (change.minSteps() > 0 && level < Feature.MINIMUM_PRICE.release().generation()) {
+        if (change.minSteps() > 0 && !Feature.MINIMUM_PRICE.isActiveAt(level)) {
             throw new AdminException(
                     Reason.INVALID_REQUEST,
                     "cannot activate " + change.next().describe() + " with --min-steps, because the cluster lacks"
@@ -167,7 +167,7 @@ public final class JarChanges {
         }
         // From level 5 on, an activation may need the types in the jar that it replaces. A retirement needs no jar.
         List<Entry> missing = next.isRetired() ? List.of() : report.missingJars();
-        if (featureLevel() >= Feature.JAR_LEVELS.release().generation()
+        if (Feature.JAR_LEVELS.isActiveAt(featureLevel())
                 && missing.stream().anyMatch(jar -> jar.name().equals(next.service()))) {
             return Optional.of("lacks or cannot start the active jar (restore it, or retire the service first)");
         }

@@ -24,8 +24,7 @@ public record ReservationQueries(AdminConnection connection) {
         if (services.stream()
                 .noneMatch(entry -> entry.name().equals(FeatureLevel.SERVICE)
                         && entry.kind().equals(ServiceReport.BUILT_IN)
-                        && entry.version()
-                                >= Feature.MEMBER_IDENTITIES.release().generation())) {
+                        && entry.version() >= Feature.MEMBER_IDENTITIES.level())) {
             return Optional.empty();
         }
         List<PublicKey> keys = new ArrayList<>();

@@ -290,8 +290,7 @@ public final class Registry implements RegistryView {
 
     /** Sets the feature level for the following administrative operations. The driver stores it. */
     public void setFeatureLevel(int level) {
-        clients.identities.setActive(
-                level >= Feature.MEMBER_IDENTITIES.release().generation());
+        clients.identities.setActive(Feature.MEMBER_IDENTITIES.isActiveAt(level));
     }
 
     /** Returns the identities under which services see the organizations. */

@@ -180,7 +180,7 @@ public final class ClientTable {
     /** Sets the feature level of the executed state, and returns whether that changes which requests are settled. */
     public boolean setFeatureLevel(int level) {
         boolean before = settlesProbes;
-        settlesProbes = level >= Feature.SETTLED_PROBES.release().generation();
+        settlesProbes = Feature.SETTLED_PROBES.isActiveAt(level);
         return settlesProbes != before;
     }
 

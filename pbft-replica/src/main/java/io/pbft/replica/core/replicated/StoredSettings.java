@@ -146,7 +146,7 @@ public record StoredSettings(
      */
     public boolean needsCheckpointBeforeJarChange() {
         return !jars.isEmpty()
-                && featureLevel >= Feature.JAR_CHANGE_CHECKPOINTS.release().generation()
+                && Feature.JAR_CHANGE_CHECKPOINTS.isActiveAt(featureLevel)
                 && !confirmsOutcomes()
                 && !jars.stream().allMatch(JarVersion::isRetired);
     }

@@ -185,7 +185,7 @@ final class EraCore {
     }
 
     private void readConditions(StateStore store) {
-        if (driver.featureLevel() >= Feature.JAR_LEVELS.release().generation()
+        if (Feature.JAR_LEVELS.isActiveAt(driver.featureLevel())
                 && driver.transferReport().isEmpty()) {
             long millis = context.services.refresh(store, driver.jars(), driver.jarRules(), System::nanoTime);
             if (millis >= Input.LongExecution.MILLIS_MIN) {
