@@ -4,6 +4,7 @@ import io.pbft.protocol.ClusterConfig;
 import io.pbft.replica.server.ReplicaFolder;
 import io.pbft.replica.server.ReplicaStatus;
 import io.pbft.replica.server.admin.AdminEndpoint;
+import io.pbft.replica.server.doctor.ClusterHealth;
 import io.pbft.replica.server.status.DiskWatchdog;
 import io.pbft.replica.server.status.ProbeResult;
 import io.pbft.transport.DaemonThreads;
@@ -48,8 +49,29 @@ public record StatusResult(int id, @Nullable ReplicaStatus status, String proble
         return status;
     }
 
-    /** The status of every replica, and the results of the query over the network if there was one. */
-    public record Round(List<StatusResult> rows, List<ProbeResult> probes) {
+    /**
+     * The status of every replica, and the results of the query over the network if there was one.
+     *
+     * @param lacksKey whether some replicas could not be queried, because the directory has no key for the network
+     */
+    public record Round(List<StatusResult> rows, List<ProbeResult> probes, boolean lacksKey) {
+        /**
+         * Replaces the missing query over the network with the reports that a local replica has received from its peers.
+         * These rows have a single source, so they must not count as independent witnesses.
+         */
+        public Round orRelayed(ClusterDirectory directory) {
+            if (!lacksKey) {
+                return this;
+            }
+            List<ProbeResult> relayed = rows.stream()
+                    .filter(row -> row.status() != null)
+                    .flatMap(row -> StatusCollector.queryLocalReplica(directory, row.id()).stream())
+                    .findFirst()
+                    .map(ClusterHealth::replicas)
+                    .orElse(List.of());
+            return new Round(complete(rows, relayed), relayed, true);
+        }
+
         /** Returns the full report of each replica that has a status in {@link #rows}. */
         public List<ProbeResult> reports(ClusterDirectory directory) {
             return rows.stream().map(row -> report(directory, row)).toList();
@@ -74,23 +96,23 @@ public record StatusResult(int id, @Nullable ReplicaStatus status, String proble
     public static Round queryAll(ClusterDirectory directory, ClusterConfig cluster) {
         List<StatusResult> local = queryLocal(directory, cluster);
         if (local.stream().allMatch(row -> row.status() != null)) {
-            return new Round(local, List.of());
+            return new Round(local, List.of(), false);
         }
         List<ProbeResult> seen = StatusCollector.probeOverNetwork(directory, cluster, NETWORK_TIMEOUT);
-        return new Round(
-                seen.isEmpty()
-                        ? local
-                        : local.stream().map(row -> row.orElseProbeResult(seen)).toList(),
-                seen);
+        return new Round(complete(local, seen), seen, seen.isEmpty());
+    }
+
+    private static List<StatusResult> complete(List<StatusResult> local, List<ProbeResult> seen) {
+        return local.stream().map(row -> row.orElseProbeResult(seen)).toList();
     }
 
     /** Falls back to the network result if the local query failed. */
     private StatusResult orElseProbeResult(List<ProbeResult> all) {
-        if (status != null) {
+        ProbeResult seen =
+                all.stream().filter(result -> result.id() == id).findFirst().orElse(null);
+        if (status != null || seen == null) {
             return this;
         }
-        ProbeResult seen =
-                all.stream().filter(result -> result.id() == id).findFirst().orElseThrow();
         return seen.report() == null
                 ? new StatusResult(id, null, problem + "; over the network: " + seen.problem())
                 : new StatusResult(id, seen.report().status(), "");

@@ -42,8 +42,9 @@ import picocli.CommandLine.Spec;
         name = "status",
         description = {
             "Show the status of all replicas.",
-            "Queries local replicas directly, and remote replicas with a client, administrator or operator key.",
-            "Exits with 3 if fewer than a quorum are available, in which case the cluster cannot" + " make progress."
+            "Queries local replicas directly, and remote replicas with a client, administrator or operator key."
+                    + " Without a key, shows the reports that a local replica receives from its peers.",
+            "Exits with 3 unless a quorum is known to be available."
         },
         footer = {
             "Examples:",
@@ -76,7 +77,7 @@ public final class StatusCommand implements Callable<Integer> {
     public Integer call() {
         ClusterDirectory directory = dir.clusterDirectory();
         ClusterConfig cluster = StatusCollector.configToQuery(directory);
-        StatusResult.Round round = StatusResult.queryAll(directory, cluster);
+        StatusResult.Round round = StatusResult.queryAll(directory, cluster).orRelayed(directory);
         long era = cluster.era().number();
         // After a round of proactive recovery, no replica has the key that an old cluster.json lists.
         boolean mayBeRenewed = !cluster.charter().exists()
@@ -87,12 +88,13 @@ public final class StatusCommand implements Callable<Integer> {
                         .anyMatch(row ->
                                 row.status() != null && row.requireStatus().era() > era)) {
             cluster = StatusCollector.discoverConfig(directory, cluster);
-            round = StatusResult.queryAll(directory, cluster);
+            round = StatusResult.queryAll(directory, cluster).orRelayed(directory);
         }
         List<StatusResult> rows = round.rows();
         ClusterHealth health = ClusterHealth.of(-1, cluster, round.reports(directory));
         Quorum quorum = cluster.quorum();
         long work = rows.stream().filter(StatusResult::isServing).count();
+        boolean isUnknown = work < quorum.quorum() && work + unseen(round, directory) >= quorum.quorum();
         Integer preferred = cluster.parameters().hasPreferredPrimary()
                 ? cluster.parameters().preferredPrimary()
                 : null;
@@ -114,22 +116,41 @@ public final class StatusCommand implements Callable<Integer> {
                 out.println("preferred primary: replica " + preferred
                         + (cluster.replica(preferred).isEmpty() ? ", which is not a member" : ""));
             }
-            printMargin(health, out);
+            if (!isUnknown) {
+                printMargin(health, round, out);
+            }
         }
         out.flush();
         if (work >= quorum.quorum()) {
             return Exit.OK;
         }
+        if (isUnknown) {
+            throw CliException.unreachable(
+                    "it is unknown whether the cluster is available, because "
+                            + directory.path()
+                            + " has no key with which to query the remote replicas, and no local replica"
+                            + " reaches a quorum. Run this command in a directory with a client, administrator or operator key");
+        }
         throw CliException.unreachable(work + " of " + quorum.replicas() + " replicas are available, but a quorum is "
                 + quorum.quorum() + ". Find the cause with: pbft doctor --dir " + directory.path());
     }
 
-    private static void printMargin(ClusterHealth health, PrintWriter out) {
+    /** Counts the remote replicas that may be running, although this command has no way to query them. */
+    private static long unseen(StatusResult.Round round, ClusterDirectory directory) {
+        return round.rows().stream()
+                .filter(row -> round.lacksKey() && row.status() == null && !directory.hostsReplica(row.id()))
+                .count();
+    }
+
+    private static void printMargin(ClusterHealth health, StatusResult.Round round, PrintWriter out) {
         Margin margin = Objects.requireNonNull(health.margin());
         out.println();
         margin.verdicts().forEach(verdict -> out.println(verdict.describe()));
         out.println(health.headline());
         margin.notes().forEach(out::println);
+        if (round.lacksKey()) {
+            out.println("This directory has no key for remote queries, so a local replica relayed the other reports.");
+        }
     }
 
     private static List<ServiceReport.Entry> services(Quorum quorum, List<StatusResult> rows) {

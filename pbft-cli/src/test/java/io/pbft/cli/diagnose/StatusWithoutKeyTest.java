@@ -1,0 +1,67 @@
+package io.pbft.cli.diagnose;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.pbft.cli.CommandRun;
+import io.pbft.cli.Eventually;
+import io.pbft.cli.Replicas;
+import io.pbft.replica.kv.KvStateMachine;
+import io.pbft.replica.server.NewCluster;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.List;
+import org.junit.jupiter.api.AutoClose;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+
+/** Runs {@code pbft status} on the host of replica 1, which has no other key than that replica's. */
+class StatusWithoutKeyTest {
+    @AutoClose
+    private final Replicas replicas = new Replicas();
+
+    @TempDir
+    private Path elsewhere;
+
+    @TempDir
+    private Path host;
+
+    @BeforeEach
+    void moveOneReplicaToItsHost() throws IOException {
+        NewCluster.local(4).in(elsewhere);
+        Files.copy(elsewhere.resolve("cluster.json"), host.resolve("cluster.json"));
+        Files.move(elsewhere.resolve("replica-1"), host.resolve("replica-1"));
+    }
+
+    private CommandRun status() {
+        return CommandRun.of("status", "--dir", host);
+    }
+
+    private void assertUnknown() {
+        CommandRun status = status();
+        assertThat(status.out()).doesNotContain("unavailable");
+        assertThat(status.err()).contains("unknown whether the cluster is available", "has no key");
+        assertThat(status.exit()).isEqualTo(3);
+    }
+
+    @Test
+    void healthyClusterIsShownThroughTheLocalReplica() {
+        replicas.start(host, 1, new KvStateMachine());
+        List.of(0, 2, 3).forEach(id -> replicas.start(elsewhere, id, new KvStateMachine()));
+        replicas.awaitConnected();
+        replicas.awaitEra(0);
+
+        assertThat(status().out()).contains("a local replica relayed the other reports");
+        Eventually.holds("all reports have arrived", () -> status().out().contains("is available and can lose 1"));
+        assertThat(status().exit()).isZero();
+    }
+
+    @Test
+    void stoppedOrIsolatedLocalReplicaIsNoProofOfAnOutage() {
+        assertUnknown();
+
+        replicas.start(host, 1, new KvStateMachine());
+        assertUnknown();
+    }
+}
