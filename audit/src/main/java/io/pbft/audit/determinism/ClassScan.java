@@ -24,7 +24,7 @@ import org.objectweb.asm.tree.analysis.AnalyzerException;
 import org.objectweb.asm.tree.analysis.Frame;
 import org.objectweb.asm.tree.analysis.SourceValue;
 
-/** Finds the instructions of one class that use a {@link Hazard}, change a static field, or get a note of {@link OwnCodeScan}. */
+/** Finds the instructions of one class that use a {@link Hazard}, change a static field, or that {@link OwnCodeScan} reports. */
 final class ClassScan {
     /** The methods that change a collection, an atomic variable, a string builder or a random generator. */
     private static final Pattern MUTATORS =
@@ -36,7 +36,7 @@ final class ClassScan {
 
     /**
      * @param risks also receives the warnings that need a confirmation
-     * @param notes receives the notes of {@link OwnCodeScan}, which are not part of the result
+     * @param notes receives the findings of {@link OwnCodeScan}, which are not part of the result
      */
     static List<String> warnings(
             ClassNode type, ClassHierarchy classes, JarEnvironment environment, Set<String> risks, Set<String> notes)
@@ -48,7 +48,7 @@ final class ClassScan {
             Origins origins = new Origins();
             Frame<SourceValue>[] frames = new Analyzer<>(origins).analyze(type.name, method);
             String line = "";
-            Optional<String> override = isOwn ? ownCode.ofOverride(method) : Optional.empty();
+            Optional<OwnCodeScan.Difference> override = isOwn ? ownCode.ofOverride(method) : Optional.empty();
             for (int i = 0; i < frames.length; i++) {
                 AbstractInsnNode instruction = method.instructions.get(i);
                 if (instruction instanceof LineNumberNode number) {
@@ -68,7 +68,12 @@ final class ClassScan {
                 }
                 if (isOwn && frames[i] != null && instruction.getOpcode() >= 0) {
                     Stream.concat(override.stream(), ownCode.ofInstruction(method, i, frames, origins).stream())
-                            .forEach(note -> notes.add(location + note));
+                            .forEach(found -> {
+                                notes.add(location + found.text());
+                                if (found.isRisk()) {
+                                    risks.add(location + found.text());
+                                }
+                            });
                     override = Optional.empty();
                 }
                 if (!method.name.equals("<clinit>")) {

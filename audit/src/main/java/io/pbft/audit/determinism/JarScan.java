@@ -108,7 +108,7 @@ public final class JarScan {
         } catch (IOException e) {
             return List.of("cannot scan the jar, because of " + e);
         }
-        // These notes come last, so that the truncation does not drop a graver finding in their favor.
+        // These findings come last, so that the truncation does not drop a graver finding in their favor.
         return Stream.concat(byClass.values().stream().flatMap(List::stream), notes.stream())
                 .toList();
     }
@@ -144,10 +144,15 @@ public final class JarScan {
     /** Returns the warnings that need a confirmation before an activation at this feature level, and prints the rest. */
     public static List<String> review(Path file, int level, PrintWriter err) {
         Set<String> risks = new LinkedHashSet<>();
-        List<String> others = new ArrayList<>(scan(file, level, risks));
-        others.removeAll(risks);
-        print(file, truncate(others), err);
-        return truncate(List.copyOf(risks)).stream()
+        List<String> all = scan(file, level, risks);
+        print(
+                file,
+                truncate(all.stream().filter(found -> !risks.contains(found)).toList()),
+                err);
+        return truncate(Stream.concat(all.stream().filter(risks::contains), risks.stream())
+                        .distinct()
+                        .toList())
+                .stream()
                 .map(risk -> file.getFileName() + ": " + risk)
                 .toList();
     }

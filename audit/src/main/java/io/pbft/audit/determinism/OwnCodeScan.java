@@ -20,7 +20,7 @@ import org.objectweb.asm.tree.MethodNode;
 import org.objectweb.asm.tree.analysis.Frame;
 import org.objectweb.asm.tree.analysis.SourceValue;
 
-/** Finds the differences that the fixed environment leaves or causes in a service's own class. None needs a confirmation. */
+/** Finds the differences that the fixed environment leaves or causes in a service's own class. */
 record OwnCodeScan(ClassNode type, ClassHierarchy classes, JarEnvironment environment) {
     /** The methods whose substitute calls a different overload. */
     private static final String SKIPPED =
@@ -34,16 +34,21 @@ record OwnCodeScan(ClassNode type, ClassHierarchy classes, JarEnvironment enviro
     private static final Pattern TYPE = Pattern.compile("L([^;<]+)");
     private static final int TYPES_MAX = 100;
 
-    Optional<String> ofOverride(MethodNode method) {
+    /** @param isRisk whether it needs a confirmation, because replicas diverge if the value reaches a result or a key */
+    record Difference(String text, boolean isRisk) {}
+
+    Optional<Difference> ofOverride(MethodNode method) {
         boolean isSkipped = environment.fixes(Substitution.Topic.LOCALE, type.name)
                 && (method.access & Opcodes.ACC_BRIDGE) == 0
-                && classes.declarations(type.name, method.name, method.desc).anyMatch(it -> it.matches(SKIPPED));
+                && classes.declarations(type.name, method.name, method.desc)
+                        .anyMatch(it -> it.matches(SKIPPED) && !environment.callsOverrideOf(it));
         return Optional.of("a replica skips this override if the caller uses the JDK's type. Rename the method, or wrap"
                         + " the stream instead of extending it")
-                .filter(it -> isSkipped);
+                .filter(it -> isSkipped)
+                .map(text -> new Difference(text, false));
     }
 
-    Optional<String> ofInstruction(MethodNode method, int index, Frame<SourceValue>[] frames, Origins origins) {
+    Optional<Difference> ofInstruction(MethodNode method, int index, Frame<SourceValue>[] frames, Origins origins) {
         AbstractInsnNode node = method.instructions.get(index);
         Frame<SourceValue> frame = frames[index];
         MethodInsnNode call;
@@ -74,11 +79,11 @@ record OwnCodeScan(ClassNode type, ClassHierarchy classes, JarEnvironment enviro
                 && arguments.stream().noneMatch(it -> it.matches(FORMATS_DATE))
                 && !isLogged(method, index, frames);
         return ofCall(call, member, arguments)
-                .map(explanation -> ClassScan.shortName(member) + " " + explanation)
+                .map(found -> new Difference(ClassScan.shortName(member) + " " + found.text(), found.isRisk()))
                 .or(() -> arguments.stream()
                         .filter(argument -> (isHashed || isPrinted) && !argument.startsWith("\""))
                         .flatMap(argument -> instabilities(argument, isHashed, new HashSet<>()))
-                        .map(cause -> (isHashed ? "the hash code of " : "the text of ") + cause)
+                        .map(cause -> new Difference((isHashed ? "the hash code of " : "the text of ") + cause, true))
                         .findFirst());
     }
 
@@ -92,24 +97,25 @@ record OwnCodeScan(ClassNode type, ClassHierarchy classes, JarEnvironment enviro
                 && last.owner.matches(".*Logger|java/io/PrintStream");
     }
 
-    private Optional<String> ofCall(MethodInsnNode call, String named, List<String> arguments) {
+    private Optional<Difference> ofCall(MethodInsnNode call, String named, List<String> arguments) {
         String declared = classes.declarations(call.owner, call.name, call.desc)
                 .findFirst()
                 .orElse(named);
         boolean isReported =
                 Hazard.of(named, topic -> environment.fixes(topic, type.name)).isPresent();
-        // The loader matches only the class that the call names, and cannot redirect a super call.
+        // The loader matches only the class that the call names, and cannot redirect most super calls.
         boolean isReplaced = Substitution.of(named)
                 .filter(it -> call.getOpcode() != Opcodes.INVOKESPECIAL
+                        || environment.callsOverrideOf(named)
                         || !it.steps().get(0).startsWith("call:"))
                 .isPresent();
         return Stream.of(CallNote.values())
                 .filter(note -> note.matches(declared, arguments) && (!isReported || note == CallNote.PATTERN))
-                .map(note -> note.explanation)
+                .map(note -> new Difference(note.explanation, note != CallNote.UNKNOWN_PATTERN))
                 .findFirst()
                 .or(() -> Hazard.of(declared, topic -> false)
                         .filter(it -> !isReported && !isReplaced)
-                        .map(it -> it.explanation));
+                        .map(it -> new Difference(it.explanation, it.isRisk())));
     }
 
     /** Names the parts of a type whose hash code or text differs between JVMs, each with the explanation. */

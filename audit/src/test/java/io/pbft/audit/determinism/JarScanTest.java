@@ -189,9 +189,16 @@ class JarScanTest {
                 .toList();
     }
 
-    private void assertOneNotePerLine(String statements) throws IOException {
+    private List<String> risks(Path classes, int level) throws IOException {
+        return JarScan.review(jar(classes, "app.Main", true, code -> code), level, new PrintWriter(new StringWriter()))
+                .stream()
+                .map(risk -> risk.replaceFirst("\\S+ ", ""))
+                .toList();
+    }
+
+    private void assertOneRiskPerLine(String statements) throws IOException {
         List<String> lines = statements.lines().toList();
-        List<String> notes = notes(compileStatements(lines), 6);
+        List<String> notes = risks(compileStatements(lines), 7);
         for (int i = 0; i < lines.size(); i++) {
             String location = "app.Main.run(Main.java:" + (i + 2) + "): ";
             assertThat(notes)
@@ -205,8 +212,8 @@ class JarScanTest {
     }
 
     @Test
-    void notesTheOrderOfJackson() throws IOException {
-        assertOneNotePerLine("""
+    void orderOfJacksonIsARisk() throws IOException {
+        assertOneRiskPerLine("""
             new HashMap<>(json.convertValue(any, Map.class)); // ObjectMapper.convertValue can order properties
             json.readValue(text, User.class); // ObjectMapper.readValue can order
             json.writer().writeValueAsBytes(any); // ObjectWriter.writeValueAsBytes can order
@@ -216,13 +223,12 @@ class JarScanTest {
     }
 
     @Test
-    void notesLocaleDataThatDiffersBetweenJdks() throws IOException {
-        assertOneNotePerLine("""
+    void localeDataThatDiffersBetweenJdksIsARisk() throws IOException {
+        assertOneRiskPerLine("""
             DateTimeFormatter.ofPattern("yyyy-MM-dd HH:mm z"); // DateTimeFormatter.ofPattern has a pattern whose
             DateTimeFormatter.ofPattern("y G", Locale.ROOT); // DateTimeFormatter.ofPattern has a pattern whose
             new DateTimeFormatterBuilder().appendPattern("'at' v 'h'"); // DateTimeFormatterBuilder.appendPattern has
             String pattern = any == null ? "HH" : "zzzz"; new SimpleDateFormat(pattern); // new SimpleDateFormat has
-            DateTimeFormatter.ofPattern(text); // DateTimeFormatter.ofPattern has a pattern that the scan cannot read
             String.format("%s %1$tZ", any); // String.format has a pattern whose
             "%tc".formatted(any); // String.formatted has a pattern whose
             MessageFormat.format("{0,time,long}", any); // MessageFormat.format has a pattern whose
@@ -234,8 +240,8 @@ class JarScanTest {
     }
 
     @Test
-    void notesDefaultsThatTheSubstitutionsMiss() throws IOException {
-        assertOneNotePerLine("""
+    void defaultsThatTheSubstitutionsMissAreRisks() throws IOException {
+        assertOneRiskPerLine("""
             new Buffer().toString(); // Buffer.toString uses the default charset
             new Printer().printf("%f", 1.5); // Printer.printf uses the default locale
             RuleBasedCollator.getInstance(); // RuleBasedCollator.getInstance uses the default locale
@@ -253,8 +259,16 @@ class JarScanTest {
     }
 
     @Test
-    void notesIdentityHashCodes() throws IOException {
-        assertOneNotePerLine("""
+    void patternThatTheScanCannotReadIsOnlyANote() throws IOException {
+        assertThat(notes(compileStatements(List.of("DateTimeFormatter.ofPattern(text);")), 7))
+                .singleElement()
+                .asString()
+                .contains("has a pattern that the scan cannot read");
+    }
+
+    @Test
+    void identityHashCodesAreRisks() throws IOException {
+        assertOneRiskPerLine("""
             role.hashCode(); // the hash code of Role differs
             bytes.hashCode(); // the hash code of an array differs
             Objects.hash(text, 1, Role.SELL); // the hash code of Role differs
@@ -315,16 +329,18 @@ class JarScanTest {
                         second -> assertThat(second)
                                 .startsWith("app.Text.toString(Main.java:6): a replica skips this override"));
         assertThat(notes(classes, 5)).isEmpty();
+        assertThat(notes(classes, 7)).isEmpty();
     }
 
     @Test
-    void notesASuperCallThatKeepsTheDefaultLocale() throws IOException {
+    void superCallIsARiskIfItKeepsTheDefaultLocale() throws IOException {
         Path classes = compile(Map.of("Main", MORE_IMPORTS + """
             class Main extends PrintWriter { Main() { super(new StringWriter()); }
                 void run() { super.printf("%f", 1.5); } }
             """));
 
-        assertThat(notes(classes, 6))
+        assertThat(notes(classes, 7)).isEmpty();
+        assertThat(risks(classes, 6))
                 .containsExactly(
                         "app.Main.run(Main.java:2): PrintWriter.printf uses the default locale." + " Pass Locale.ROOT");
     }

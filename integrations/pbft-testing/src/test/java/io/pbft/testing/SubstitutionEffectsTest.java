@@ -141,9 +141,12 @@ class SubstitutionEffectsTest {
     }
 
     @Test
-    void callThroughTheJdksTypeSkipsAnOverride() {
+    void callThroughTheJdksTypeSkipsAnOverrideOnlyBelowLevel7() {
+        TypedService released =
+                (TypedService) PinnedJar.ofClass("effects", 1, Effects.class).newProvider(6);
         assertThat(state.call(new Effects(), new CallOverrides())).isEqualTo("override");
-        assertThat(state.call(service, new CallOverrides())).isEqualTo("[]");
+        assertThat(state.call(service, new CallOverrides())).isEqualTo("override");
+        assertThat(state.call(released, new CallOverrides())).isEqualTo("[]");
     }
 
     @Test

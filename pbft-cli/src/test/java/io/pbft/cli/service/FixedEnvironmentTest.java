@@ -219,6 +219,39 @@ class FixedEnvironmentTest {
     }
 
     @Test
+    void overridesAndTheirSuperCallsIgnoreTheMachineAtLevel7(@TempDir Path temp) throws IOException {
+        String members = """
+            static String print() {
+                var bytes = new ByteArrayOutputStream() { public String toString() { return super.toString() + "!"; } };
+                PrintStream stream = new PrintStream(bytes) {
+                    public PrintStream printf(String p, Object... v) { return super.printf("a" + p, v); }
+                    public PrintStream format(String p, Object... v) { return super.format("b" + p, v); }
+                };
+                PrintWriter writer = new PrintWriter(bytes, true) {
+                    public PrintWriter printf(Locale l, String p, Object... v) { return super.printf(l, "c" + p, v); }
+                    public PrintWriter format(Locale l, String p, Object... v) { return super.format(l, "d" + p, v); }
+                };
+                stream.printf("%.1f ", 1.5).format("%tR ", 0L);
+                writer.printf(Locale.GERMANY, "%.1f %tR ", 1.5, 0L);
+                new PrintWriter(bytes, true) {}.append("").printf("%.1f", 2.5);
+                return Optional.<ByteArrayOutputStream>of(bytes).map(ByteArrayOutputStream::toString).get();
+            }
+            """;
+        PinnedJar jar = TableJars.of(
+                temp,
+                1,
+                "import java.util.*;",
+                "import java.util.*; import java.io.*;",
+                "/*members*/",
+                members,
+                "var range",
+                "if (key == 0) return Bytes.utf8(print()); var range");
+
+        assertThat(text(activatedAt(7, jar, new MemoryStateStore(new MemoryStateStore.Disk())), 0))
+                .isEqualTo("ba1.5 b00:00 dc1,5 00:00 2.5!");
+    }
+
+    @Test
     void releasedJarKeepsTheDefaultsOfItsReplica() throws IOException {
         ActivationTrial replica = activatedAt(5);
         assertThat(text(replica, FORMAT)).startsWith("1,50");

@@ -2,6 +2,7 @@ package io.pbft.replica.environment;
 
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Map;
 import org.objectweb.asm.Opcodes;
 import org.objectweb.asm.Type;
 import org.objectweb.asm.tree.AbstractInsnNode;
@@ -18,6 +19,7 @@ import org.slf4j.event.Level;
 final class CallRewriter {
     private static final String PACKAGE = CallRewriter.class.getPackageName().replace('.', '/') + "/";
     private static final String DEFAULTS = Type.getInternalName(FixedDefaults.class);
+    private static final String OVERRIDES = Type.getInternalName(Overrides.class);
     private static final int ADDED_OPERANDS_MAX = 3;
 
     private final MethodNode method;
@@ -49,6 +51,36 @@ final class CallRewriter {
                 default -> throw new IllegalArgumentException("unknown step " + step);
             }
         }
+    }
+
+    /** Rewrites a call that {@link Overrides} covers. The super call in an override gets the fixed defaults too. */
+    void applyWithOverrides(Substitution substitution, MethodInsnNode call) {
+        if (call.getOpcode() != Opcodes.INVOKESPECIAL) {
+            redirect(call, OVERRIDES, call.name);
+        } else if (call.name.equals("printf")) {
+            // The JDK specifies printf as a virtual call of format.
+            call.setOpcode(Opcodes.INVOKEVIRTUAL);
+            redirect(call, OVERRIDES, "format");
+        } else if (call.name.equals("format")) {
+            resolveArguments(call);
+        } else {
+            apply(substitution, call);
+        }
+    }
+
+    /** Makes a call of {@code format} pass a locale, and a pattern that needs no further default. */
+    private void resolveArguments(MethodInsnNode call) {
+        method.maxStack = originalStack + ADDED_OPERANDS_MAX;
+        List<AbstractInsnNode> loads = new ArrayList<>(storeArguments(call));
+        if (loads.size() == 2) {
+            loads.add(0, new MethodInsnNode(Opcodes.INVOKESTATIC, DEFAULTS, "locale", "()Ljava/util/Locale;"));
+        }
+        String parameters = "(Ljava/util/Locale;Ljava/lang/String;[Ljava/lang/Object;)";
+        insertBefore(call, loads.get(0), new InsnNode(Opcodes.DUP), loads.get(1), loads.get(2));
+        insertBefore(
+                call, new MethodInsnNode(Opcodes.INVOKESTATIC, DEFAULTS, "resolve", parameters + "Ljava/lang/String;"));
+        insertBefore(call, loads.get(2).clone(Map.of()));
+        call.desc = parameters + Type.getReturnType(call.desc);
     }
 
     private static String typeOfDefault(String name) {

@@ -173,7 +173,7 @@ public final class FixedDefaults {
 
     /** Replaces the specifiers for which the JDK would read the line separator or the time zone with their text. */
     @SuppressWarnings("JavaUtilDate")
-    private static String resolve(@Nullable Locale locale, String pattern, Object @Nullable [] values) {
+    public static String resolve(@Nullable Locale locale, String pattern, Object @Nullable [] values) {
         StringBuilder resolved = new StringBuilder();
         Matcher found = SPECIFIER.matcher(pattern);
         int next = 0;

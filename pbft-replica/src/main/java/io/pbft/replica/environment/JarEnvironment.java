@@ -38,12 +38,14 @@ public final class JarEnvironment {
 
     private final String origin;
     private final boolean isFixed;
+    private final boolean callsOverrides;
     private final Optional<Level> logLevel;
 
     /** @param level the feature level of the jar's activation */
     public JarEnvironment(String provider, int level) {
         origin = originOf(provider.replace('.', '/'));
         isFixed = JarBehavior.FIXED_ENVIRONMENT.appliesAt(level);
+        callsOverrides = JarBehavior.CALLED_OVERRIDES.appliesAt(level);
         String name = isFixed ? Level.INFO.name() : System.getProperty(LOG_LEVEL_PROPERTY);
         logLevel = Stream.of(Level.values())
                 .filter(each -> each.name().equalsIgnoreCase(name))
@@ -72,6 +74,11 @@ public final class JarEnvironment {
             case LOGGER -> logLevel.isPresent();
             default -> isFixed;
         };
+    }
+
+    /** Returns whether the substitute of a method, in the form "owner.name(parameters)result", calls its override. */
+    public boolean callsOverrideOf(String member) {
+        return callsOverrides && Overrides.covers(member);
     }
 
     /** Returns the class to define. Call it after the instrumentation, so that each call keeps the price of the original. */
@@ -104,10 +111,17 @@ public final class JarEnvironment {
                 if (node instanceof TypeInsnNode created && node.getOpcode() == Opcodes.NEW) {
                     created.desc = linked.getOrDefault(created.desc, created.desc);
                 } else if (node instanceof MethodInsnNode call) {
-                    find(type, call.owner + "." + call.name + call.desc).ifPresent(found -> calls.apply(found, call));
+                    String member = call.owner + "." + call.name + call.desc;
+                    find(type, member).ifPresent(found -> {
+                        if (callsOverrideOf(member)) {
+                            calls.applyWithOverrides(found, call);
+                        } else {
+                            calls.apply(found, call);
+                        }
+                    });
                 } else {
                     ClassRewriter.expandReference(
-                            type, node, member -> find(type, member).isPresent());
+                            type, node, target -> find(type, target).isPresent());
                 }
             }
         }

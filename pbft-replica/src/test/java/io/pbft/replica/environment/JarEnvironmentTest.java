@@ -77,7 +77,7 @@ class JarEnvironmentTest {
         assertThat(Substitution.TABLE).isNotEmpty();
         for (String member : Substitution.TABLE.keySet()) {
             // Java 17 lacks newHashMap and newHashSet.
-            for (int level = member.contains(".newHash") ? 6 : 5; level <= 6; level++) {
+            for (int level = member.contains(".newHash") ? 6 : 5; level <= 7; level++) {
                 assertThat(failureOf(member, level).filter(Error.class::isAssignableFrom))
                         .as("%s at level %d", member, level)
                         .isEmpty();

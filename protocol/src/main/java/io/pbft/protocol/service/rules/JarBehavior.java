@@ -58,7 +58,10 @@ public enum JarBehavior {
     INITIAL_ROW_TYPES(6),
 
     /** An activation decodes every row and timer whose type is unknown, for example because its jar was retired. */
-    CHECKED_UNKNOWN_TYPES(6);
+    CHECKED_UNKNOWN_TYPES(6),
+
+    /** The substitutes of {@code printf}, {@code format} and {@code toString} call the override of a subclass. */
+    CALLED_OVERRIDES(7);
 
     private final int firstLevel;
 
