@@ -1,6 +1,7 @@
 package io.pbft.cli.admin;
 
 import io.pbft.cli.cluster.ClusterDirOption;
+import io.pbft.cli.governance.AppendOption;
 import io.pbft.cli.governance.ProposeOptions;
 import io.pbft.crypto.Bytes;
 import io.pbft.protocol.Rights;
@@ -36,6 +37,9 @@ final class ClientGrantCommand implements Callable<Integer> {
 
     @Mixin
     private ProposeOptions proposal;
+
+    @Mixin
+    private AppendOption append;
 
     @Parameters(paramLabel = "ORG", description = "The organization's name.")
     private String organization;
@@ -76,15 +80,14 @@ final class ClientGrantCommand implements Callable<Integer> {
         if (withdraw ? !services.isEmpty() || !prefixes.isEmpty() || bytes > 0 : services.isEmpty() || bytes == 0) {
             throw CliException.usage("expected either --service and a --quota above 0, or only --withdraw");
         }
-        return proposal.write(admin -> {
+        return append.write(proposal, admin -> {
             String name =
                     proposal.organization(admin, Optional.of(organization)).name();
             Rights rights =
                     new Rights(readOnly, prefixes.stream().map(Bytes::utf8).toList());
-            return List.of(
-                    withdraw
-                            ? new Action.WithdrawGrant(name)
-                            : new Action.SetGrant(new Grant(name, services, rights, bytes, clientsMax, changesMax)));
+            return withdraw
+                    ? new Action.WithdrawGrant(name)
+                    : new Action.SetGrant(new Grant(name, services, rights, bytes, clientsMax, changesMax));
         });
     }
 }

@@ -1,10 +1,10 @@
 package io.pbft.cli.admin;
 
 import io.pbft.cli.cluster.ClusterDirOption;
+import io.pbft.cli.governance.AppendOption;
 import io.pbft.cli.governance.ProposeOptions;
 import io.pbft.protocol.governance.Action;
 import io.pbft.support.CliException;
-import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.Callable;
 import picocli.CommandLine.Command;
@@ -23,7 +23,7 @@ import picocli.CommandLine.Parameters;
         footer = {
             "Examples:",
             "  pbft ledger budget --dir D 1GiB --propose budget",
-            "  pbft ledger budget --dir D 20GiB --org acme --propose budget"
+            "  pbft ledger budget --dir D 20GiB --org acme --propose budget --append"
         })
 public final class LedgerBudgetCommand implements Callable<Integer> {
     @Mixin
@@ -34,6 +34,9 @@ public final class LedgerBudgetCommand implements Callable<Integer> {
 
     @Mixin
     private ProposeOptions proposal;
+
+    @Mixin
+    private AppendOption append;
 
     @Parameters(paramLabel = "SIZE", description = "A whole number of MiB, GiB or TiB, or 'none' to remove the budget.")
     private String size;
@@ -47,7 +50,7 @@ public final class LedgerBudgetCommand implements Callable<Integer> {
     @Override
     public Integer call() {
         long bytes = StateLimitCommand.parseSize("SIZE", size);
-        return proposal.write(admin -> {
+        return append.write(proposal, admin -> {
             if (!admin.config().parameters().hasLedger()) {
                 throw CliException.usage(
                         "cannot set a budget, because the cluster keeps no ledger. Propose ledger=1 with"
@@ -56,7 +59,7 @@ public final class LedgerBudgetCommand implements Callable<Integer> {
             String name = organization.isEmpty()
                     ? ""
                     : proposal.organization(admin, organization).name();
-            return List.of(new Action.SetLedgerBudget(name, bytes));
+            return new Action.SetLedgerBudget(name, bytes);
         });
     }
 }

@@ -2,13 +2,12 @@ package io.pbft.cli.admin;
 
 import io.pbft.cli.cluster.ServiceNames;
 import io.pbft.cli.gateway.OpenApiCommand;
+import io.pbft.cli.governance.AppendOption;
 import io.pbft.cli.governance.ProposeOptions;
 import io.pbft.cli.service.NewProjectCommand;
 import io.pbft.cli.support.CommandGroup;
 import io.pbft.protocol.BuiltInService;
-import io.pbft.protocol.ClusterSettings;
 import io.pbft.protocol.governance.Action;
-import java.util.List;
 import java.util.Set;
 import java.util.concurrent.Callable;
 import java.util.stream.Collectors;
@@ -42,20 +41,22 @@ public final class ServiceCommand extends CommandGroup {
         @Mixin
         private ProposeOptions proposal;
 
+        @Mixin
+        private AppendOption append;
+
         @Parameters(index = "0", paramLabel = "NAME", description = "The service: zookeeper, etcd or guest.")
         private String name;
 
         int setEnabled(boolean enabled) {
             BuiltInService service = ServiceNames.parse("NAME", name);
             if (proposal.isRequested()) {
-                return proposal.write(admin -> {
-                    ClusterSettings before = admin.settings();
+                return append.writeSettings(proposal, before -> {
                     Set<BuiltInService> disabled = Stream.of(BuiltInService.values())
                             .filter(each -> each == service
                                     ? !enabled
                                     : before.disabled().contains(each))
                             .collect(Collectors.toSet());
-                    return List.of(new Action.ChangeSettings(before.revision(), before.limitBytes(), disabled));
+                    return new Action.ChangeSettings(before.revision(), before.limitBytes(), disabled);
                 });
             }
             return SettingsReport.applyAndPrint(

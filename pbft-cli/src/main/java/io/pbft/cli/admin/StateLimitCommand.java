@@ -1,11 +1,11 @@
 package io.pbft.cli.admin;
 
+import io.pbft.cli.governance.AppendOption;
 import io.pbft.cli.governance.ProposeOptions;
 import io.pbft.cli.governance.StallRisks;
 import io.pbft.protocol.ClusterSettings;
 import io.pbft.protocol.governance.Action;
 import io.pbft.support.CliException;
-import java.util.List;
 import java.util.concurrent.Callable;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
@@ -36,6 +36,9 @@ public final class StateLimitCommand implements Callable<Integer> {
     @Mixin
     private ProposeOptions proposal;
 
+    @Mixin
+    private AppendOption append;
+
     @Parameters(
             index = "0",
             paramLabel = "SIZE",
@@ -46,10 +49,8 @@ public final class StateLimitCommand implements Callable<Integer> {
     public Integer call() {
         long bytes = parseSize("SIZE", size);
         if (proposal.isRequested()) {
-            return proposal.write(admin -> {
-                ClusterSettings before = admin.settings();
-                return List.of(new Action.ChangeSettings(before.revision(), bytes, before.disabled()));
-            });
+            return append.writeSettings(
+                    proposal, before -> new Action.ChangeSettings(before.revision(), bytes, before.disabled()));
         }
         return SettingsReport.applyAndPrint(
                 settings -> {

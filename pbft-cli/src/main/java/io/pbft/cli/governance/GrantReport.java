@@ -72,8 +72,7 @@ public final class GrantReport {
         text.value(
                 "revokes",
                 "those with wider access, permanently" + uncovered(grant.organization(), grant::covers, lastConfig));
-        text.note(grant.organization() + " can add clients with this access and replace their keys without a vote.");
-        text.noteIfRestricted(grant.rights());
+        text.note("A grant lets its organization add clients with that access and replace their keys without a vote.");
         if (!lastConfig.has("grants")) {
             text.risk("The grant may replace a narrower one or revoke clients. To check, run 'pbft config' first.");
         }

@@ -7,6 +7,7 @@ import io.pbft.cli.support.RiskOptions;
 import io.pbft.client.admin.AdminClient;
 import io.pbft.client.admin.RegisteredClient;
 import io.pbft.client.admin.internal.DataRisks;
+import io.pbft.protocol.BuiltInService;
 import io.pbft.protocol.ClusterConfig;
 import io.pbft.protocol.ClusterSettings;
 import io.pbft.protocol.ProtocolParameters;
@@ -37,7 +38,11 @@ record OnlineReview(AdminClient admin, ClusterConfig cluster, OrganizationDirect
         }
         if (has(proposal, Action.ChangeSettings.class)) {
             ClusterSettings now = admin.settings();
-            known.withObject("/settings").put("limitBytes", now.limitBytes()).put("stateBytes", now.stateBytes());
+            ObjectNode settings = known.withObject("/settings").put("revision", now.revision());
+            settings.put("limitBytes", now.limitBytes()).put("stateBytes", now.stateBytes());
+            now.disabled().stream()
+                    .map(BuiltInService::serviceName)
+                    .forEach(settings.putArray("disabledServices")::add);
         }
         if (has(proposal, Action.ChangeJar.class)) {
             List<ServiceReport> reports = own.probe(cluster).stream()

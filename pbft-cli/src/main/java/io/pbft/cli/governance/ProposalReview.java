@@ -73,13 +73,25 @@ final class ProposalReview {
                         .map(use -> "the approval of " + use.organization())
                         .orElse(Phrases.pluralize(before.charter().threshold(), "approval") + " from "
                                 + ReviewText.names(before.charter())));
+        text.value(
+                "based on",
+                !lastConfig.has("registered")
+                        ? "cluster.json only. Run 'pbft config' to check against clients and waiting proposals"
+                        : "the 'pbft config' of " + lastConfig.path("savedAt").asText("an unknown time")
+                                + ", which may be outdated");
+        text.value("stale after", "any change of the charter, replicas or parameters by a different proposal");
+        proposal.actions().stream()
+                .flatMap(action -> conflictingChange(action).stream())
+                .distinct()
+                .forEach(change -> text.value("", "or " + change));
         proposal.actions().forEach(review::describe);
         proposal.actions().forEach(new AccessReview(cluster, lastConfig, review.usesGrant, text)::describe);
+        if (proposal.kind() != Action.Kind.ERA) {
+            return text;
+        }
         text.outcome(after);
         StallRisks.added(StallRisks.of(before), StallRisks.of(after)).forEach(text::risk);
-        if (proposal.kind() == Action.Kind.ERA) {
-            CancellationReview.describe(proposal, cluster, lastConfig, text);
-        }
+        CancellationReview.describe(proposal, cluster, lastConfig, text);
         if (new Quorum(after.replicas().size()).faulty() < cluster.quorum().faulty()) {
             text.note("The cluster will tolerate fewer faulty replicas than it does now.");
         }
@@ -90,6 +102,27 @@ final class ProposalReview {
             review.describeRecovery(after);
         }
         return text;
+    }
+
+    /** Names the change that invalidates an action even though the charter stays the same. */
+    private static Optional<String> conflictingChange(Action action) {
+        if (action instanceof Action.ChangeSettings) {
+            return Optional.of("any other change of the size limit or the disabled services; --append combines them");
+        } else if (action instanceof Action.ActivateService activate) {
+            return Optional.of("a new version of the service " + activate.service());
+        } else if (action instanceof Action.ChangeJar jar) {
+            return Optional.of("a new version or the retirement of the service "
+                    + jar.next().service());
+        } else if (action instanceof Action.AddClient) {
+            return Optional.of("any other registration of a new client's key");
+        } else if (action instanceof Action.UpdateClient update) {
+            return Optional.of("any other change of the key, name, owner or access of client " + update.id());
+        } else if (action instanceof Action.RevokeClient revoke) {
+            return Optional.of("a new owner or the revocation of client " + revoke.id());
+        } else if (action instanceof Action.WithdrawGrant withdraw) {
+            return Optional.of("any other withdrawal of the grant of " + withdraw.organization());
+        }
+        return Optional.empty();
     }
 
     private void describe(Action action) {
@@ -264,10 +297,9 @@ final class ProposalReview {
                         .map(budget -> size(budget.path("bytesPerDay").asLong()))
                         .orElse(lastConfig.has("ledgerBudgets") ? NONE : UNKNOWN),
                 set.bytesPerDay() == 0 && !isDefault ? "the default, if there is one" : size(set.bytesPerDay()));
-        text.note(
-                set.bytesPerDay() == 0
-                        ? "An organization without a ledger budget can fill the disks of all organizations."
-                        : "Requests beyond a budget wait until it refills.");
+        if (set.bytesPerDay() == 0) {
+            text.note("An organization without a ledger budget can fill the disks of all organizations.");
+        }
     }
 
     private void describeServiceAction(Action action) {
@@ -393,7 +425,6 @@ final class ProposalReview {
             return;
         }
         text.access(client.rights());
-        text.noteIfRestricted(client.rights());
     }
 
     private void noteIfReached(long limitBytes, JsonNode usedBytes) {

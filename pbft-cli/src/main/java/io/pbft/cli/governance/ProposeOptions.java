@@ -17,6 +17,7 @@ import io.pbft.protocol.governance.Organization;
 import io.pbft.protocol.governance.Proposal;
 import io.pbft.protocol.membership.Change.Approval;
 import io.pbft.protocol.membership.Members;
+import io.pbft.replica.server.files.DurableFile;
 import io.pbft.support.CliException;
 import io.pbft.support.Exit;
 import io.pbft.support.text.Json;
@@ -76,8 +77,10 @@ public final class ProposeOptions {
         if (file.isEmpty() && hasCharter()) {
             throw missingOption();
         }
-        if (file.isEmpty() && spec.commandLine().getParseResult().hasMatchedOption("--org")) {
-            throw CliException.usage("--org applies only with --propose, in a cluster with a charter");
+        for (String option : List.of("--org", AppendOption.NAME)) {
+            if (file.isEmpty() && spec.commandLine().getParseResult().hasMatchedOption(option)) {
+                throw CliException.usage(option + " applies only with --propose, in a cluster with a charter");
+            }
         }
         return file.isPresent();
     }
@@ -175,17 +178,23 @@ public final class ProposeOptions {
                     "a proposal needs a cluster with a charter, but administrators govern this cluster. See"
                             + " 'pbft org adopt'");
         }
-        Path target = file.orElseThrow(ProposeOptions::missingOption);
-        if (Files.exists(target)) {
-            throw CliException.usage("--propose: " + target + " already exists; choose a different file name");
+        Path target = target();
+        boolean appends = isSet(AppendOption.NAME);
+        if (Files.exists(target) && !appends) {
+            throw CliException.usage("--propose: " + target + " already exists; choose a different file name"
+                    + (spec.findOption(AppendOption.NAME) == null ? "" : ", or add to that proposal with --append"));
         }
         Proposal proposal = source.get();
         if (!isSet("--dry-run")) {
-            TextBlock.writeNew(
-                    target,
-                    new TextBlock(TextBlock.Kind.PROPOSAL, proposal.encode())
-                            .format()
-                            .getBytes(StandardCharsets.US_ASCII));
+            byte[] text = new TextBlock(TextBlock.Kind.PROPOSAL, proposal.encode())
+                    .format()
+                    .getBytes(StandardCharsets.US_ASCII);
+            if (appends) {
+                DurableFile.write(target, text);
+                risks.note("Approvals of the file's earlier content do not count for this proposal.");
+            } else {
+                TextBlock.writeNew(target, text);
+            }
             spec.commandLine()
                     .getErr()
                     .println("Wrote " + target + ". Send it to the other organizations for 'pbft proposal approve'.");
@@ -256,6 +265,10 @@ public final class ProposeOptions {
         } catch (IllegalArgumentException e) {
             throw CliException.usage("cannot propose this change: " + e.getMessage(), e);
         }
+    }
+
+    Path target() {
+        return file.orElseThrow(ProposeOptions::missingOption);
     }
 
     OrganizationDirectory own() {

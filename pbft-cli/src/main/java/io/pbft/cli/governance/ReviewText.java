@@ -80,12 +80,6 @@ final class ReviewText {
         rights.prefixes().forEach(prefix -> value("prefix", quote(prefix)));
     }
 
-    void noteIfRestricted(Rights rights) {
-        if (!rights.equals(Rights.ALL)) {
-            note("A client's permissions restrict it in a custom service only if that service checks them.");
-        }
-    }
-
     /** States a usual consequence of an action. A note never stops a command. */
     void note(String text) {
         notes.add(text);

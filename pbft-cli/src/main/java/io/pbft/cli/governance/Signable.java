@@ -168,12 +168,6 @@ record Signable(
         ReviewText review;
         try {
             review = ProposalReview.of(proposal, cluster, lastConfig);
-            review.value(
-                    "based on",
-                    !lastConfig.has("registered")
-                            ? "cluster.json only. Run 'pbft config' to check against clients and waiting proposals"
-                            : "the 'pbft config' of "
-                                    + lastConfig.path("savedAt").asText("an unknown time") + ", which may be outdated");
         } catch (IllegalArgumentException e) {
             throw CliException.failed(
                     "the proposal cannot be applied: " + ReviewText.escape(String.valueOf(e.getMessage())));

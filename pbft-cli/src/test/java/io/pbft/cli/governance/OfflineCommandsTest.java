@@ -419,8 +419,15 @@ class OfflineCommandsTest {
                         "keeps its data replaces version 2 with sha256 " + jar.toHex()),
                 Map.entry(List.of(new Action.ChangeSettings(0, 5, Set.of())), "after 5 bytes"),
                 Map.entry(List.of(new Action.CancelTimers(7, "rent")), "Cancel the timer \"rent\" of client 7"));
-        expected.forEach((actions, text) ->
-                assertThat(review(actions.toArray(Action[]::new))).contains(text, "expires 2", "f = 1"));
+        expected.forEach((actions, text) -> {
+            String review = review(actions.toArray(Action[]::new));
+            assertThat(review).contains(text, "expires 2", "stale after any change of the charter");
+            assertThat(review.contains("f = 1"))
+                    .as(review)
+                    .isEqualTo(actions.get(0).kind() == Action.Kind.ERA);
+        });
+        assertThat(review(new Action.ActivateService("bank", 1, 2))).contains("or a new version of the service bank");
+        assertThat(review(new Action.RevokeClient(7, "acme"))).contains("or the revocation of client 7");
         assertThat(review(new Action.ChangeJar(new JarVersion("bank", 2, jar), jar)
                         .withLimits(new WorkLimits(50_000_000, 99))))
                 .contains("limits 50000000 steps and 99 nested calls", "exceeds the default");
@@ -676,7 +683,7 @@ class OfflineCommandsTest {
         ClientRecord after = new ClientRecord(KEY, "shop", "acme", new Rights(false, List.of(Bytes.utf8(hostile))));
         String text = orgs.run(
                 "acme", "proposal show", mail(proposal(Duration.ofDays(1), new Action.UpdateClient(0, before, after))));
-        assertThat(text).matches("[ -~\n]*").containsOnlyOnce("\nResult");
+        assertThat(text).matches("[ -~\n]*").doesNotContain("\nResult");
         assertThat(text.lines()
                         .filter(line -> line.endsWith(
                                 "\"\\xd0\\xb0cme/\\\"\\x20\\xe2\\x80\\xae\\xe2\\x80\\x8b\\x1b[2K\\x0d\\x0aResult\"")))
