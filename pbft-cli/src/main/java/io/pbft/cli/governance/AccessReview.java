@@ -14,6 +14,7 @@ import java.util.HashSet;
 import java.util.List;
 import java.util.Set;
 import java.util.regex.Pattern;
+import java.util.stream.Collectors;
 
 /** Warns about the actions of a proposal that give access to the data of a different organization. */
 public final class AccessReview {
@@ -158,7 +159,7 @@ public final class AccessReview {
     }
 
     /**
-     * Reports at most one note and one warning per organization, so that many clients cannot bury the other warnings.
+     * Reports at most one note, and one warning per organization, so that many clients cannot bury the other warnings.
      *
      * @param widens whether the access is new, and not already approved
      */
@@ -180,17 +181,28 @@ public final class AccessReview {
         }
         Set<String> noted = new HashSet<>(Set.of(added.owner()));
         Set<String> warned = new HashSet<>(noted);
+        List<Scope> shared = new ArrayList<>();
         for (Scope other : scopes) {
             boolean intrudes = widens && intrudes(rights, other.rights());
             if (overlap(rights, other.rights()) && (intrudes ? warned : noted).add(other.owner())) {
-                text.riskIf(
-                        intrudes,
-                        "Through " + added.source() + ", " + name(added.owner()) + " can " + verbs(rights)
-                                + " data of " + name(other.owner()) + ", because the prefixes overlap with those of "
-                                + other.source() + ".");
+                if (intrudes) {
+                    text.risk(describeOverlap(added, List.of(other)));
+                } else {
+                    shared.add(other);
+                }
             }
         }
-        scopes.add(added);
+        if (!shared.isEmpty()) {
+            text.note(describeOverlap(added, shared));
+        }
+        scopes.add(new Scope(added.owner(), "an earlier action", rights));
+    }
+
+    private static String describeOverlap(Scope added, List<Scope> others) {
+        return "Through " + added.source() + ", " + name(added.owner()) + " can " + verbs(added.rights()) + " data of "
+                + others.stream().map(other -> name(other.owner())).collect(Collectors.joining(", "))
+                + ", because the prefixes overlap with those of "
+                + others.stream().map(Scope::source).distinct().collect(Collectors.joining(", ")) + ".";
     }
 
     /** Returns whether a prefix reaches keys that were set aside for {@code other}, as opposed to a shared table. */

@@ -617,6 +617,9 @@ class OfflineCommandsTest {
             assertThat(review(action)).contains("the data of all organizations");
         }
         assertThat(review(addClient("acme", "a/"), addClient("birch", "a/"))).contains("birch can read data of acme");
+        assertThat(review(addClient("acme", "t#"), addClient("birch", "t#"), addClient("cedar", "t#")))
+                .containsOnlyOnce("cedar can read")
+                .contains("cedar can read data of acme, birch, because");
         assertThat(review(new Action.UpdateClient(7, reader, new ClientRecord(key, "", "acme", reader.rights()))))
                 .contains(key + " will act for acme");
         assertThat(review(new Action.UpdateClient(7, reader, new ClientRecord(KEY, "", "birch", reader.rights()))))
