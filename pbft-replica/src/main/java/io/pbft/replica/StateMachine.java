@@ -3,10 +3,7 @@ package io.pbft.replica;
 import io.pbft.checkpoint.State;
 import io.pbft.checkpoint.StateView;
 import io.pbft.crypto.Bytes;
-import io.pbft.replica.service.PinnedServices;
 import java.util.List;
-import java.util.Optional;
-import org.jetbrains.annotations.ApiStatus;
 
 /**
  * The replicated application. Every replica runs the same operations in the same order on the same state, so {@link
@@ -42,21 +39,6 @@ public interface StateMachine {
      * VersionedService#within} if it passes on a different view of the state.
      */
     default List<VersionedService> versionedServices() {
-        return List.of();
-    }
-
-    /**
-     * Returns the part of this state machine that runs pinned jars; see {@link io.pbft.replica.service.Services#withJars}. Only
-     * layers override this method. A layer that passes keys on unchanged returns the value of the state machine that it wraps.
-     */
-    default Optional<PinnedServices> pinnedServices() {
-        return Optional.empty();
-    }
-
-    /** Internal. Returns the services other than pinned jars, with "" for the unnamed one, or none if unknown. */
-    @ApiStatus.Internal
-    @SuppressWarnings("exports")
-    default List<String> classPathServiceNames() {
         return List.of();
     }
 }

@@ -437,9 +437,8 @@ class TypedUpgradeTest {
         JarVersion lost = new JarVersion("shop", 1, Digest.of(new byte[1]));
         Action.ChangeJar change = new Action.ChangeJar(install(2, migrating(2)), lost.digest());
         Optional<JarRules> rules = Optional.of(JarRules.newest(WorkLimits.DEFAULT));
-        PinnedServices services = Services.of(new KvStateMachine())
-                .withJars(jars)
-                .pinnedServices()
+        PinnedServices services = PinnedServices.of(
+                        Services.of(new KvStateMachine()).withJars(jars))
                 .orElseThrow();
         Operation context = Operation.of(Bytes.EMPTY);
         assertThatThrownBy(() -> services.change(List.of(lost), Map.of(), change, rules, context, store.state()))

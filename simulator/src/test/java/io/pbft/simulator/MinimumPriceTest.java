@@ -7,7 +7,7 @@ import io.pbft.protocol.ProtocolParameters;
 import io.pbft.protocol.membership.JarRules;
 import io.pbft.protocol.service.WorkLimits;
 import io.pbft.replica.StateMachine;
-import io.pbft.replica.limits.LimitedMachine;
+import io.pbft.replica.service.JarMachine;
 import io.pbft.simulator.check.RunCheckers;
 import io.pbft.simulator.node.FixedRateClient;
 import io.pbft.simulator.node.ReplicaNode;
@@ -33,7 +33,7 @@ class MinimumPriceTest {
     private record Priced(int minSteps) implements Application {
         @Override
         public StateMachine newMachine(String node, boolean correct) {
-            return new LimitedMachine(new WorkloadMachine(), new JarRules(WorkLimits.DEFAULT, 6, true, minSteps));
+            return new JarMachine(new WorkloadMachine(), new JarRules(WorkLimits.DEFAULT, 6, true, minSteps));
         }
 
         @Override

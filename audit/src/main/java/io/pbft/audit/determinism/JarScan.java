@@ -3,6 +3,7 @@ package io.pbft.audit.determinism;
 import io.pbft.protocol.membership.FeatureLevel;
 import io.pbft.replica.environment.JarEnvironment;
 import io.pbft.replica.limits.AgreedCode;
+import io.pbft.replica.service.HostedJar;
 import io.pbft.replica.service.PinnedJar;
 import io.pbft.replica.service.ServiceProvider;
 import io.pbft.support.text.TerminalText;
@@ -68,7 +69,7 @@ public final class JarScan {
         boolean pinned = PinnedJar.isPinned(file);
         try (JarFile jar = new JarFile(file.toFile(), false, ZipFile.OPEN_READ, Runtime.Version.parse("17"))) {
             List<String> general = new ArrayList<>(pinned ? LoadingScan.ofEntries(jar) : List.of());
-            if (pinned && PinnedJar.read(file).hasUnversionedMigration()) {
+            if (pinned && HostedJar.load(file).hasUnversionedMigration()) {
                 general.add(UNVERSIONED_MIGRATION);
             }
             byClass.put("", general);
@@ -125,7 +126,7 @@ public final class JarScan {
         AgreedCode code = new AgreedCode(provider, name -> {
             try {
                 byte[] bytes = read(jar, name.replace('.', '/') + ".class");
-                return bytes.length == 0 || PinnedJar.isSupplied(name) ? null : bytes;
+                return bytes.length == 0 || HostedJar.isSupplied(name) ? null : bytes;
             } catch (IOException e) {
                 throw new UncheckedIOException(e);
             }

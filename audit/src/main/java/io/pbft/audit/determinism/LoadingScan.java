@@ -1,6 +1,6 @@
 package io.pbft.audit.determinism;
 
-import io.pbft.replica.service.PinnedJar;
+import io.pbft.replica.service.HostedJar;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.function.Predicate;
@@ -20,7 +20,7 @@ final class LoadingScan {
         return Stream.of(
                         first(
                                 jar,
-                                name -> name.endsWith(".class") && PinnedJar.isSupplied(className(name)),
+                                name -> name.endsWith(".class") && HostedJar.isSupplied(className(name)),
                                 "replicas use the JDK's or pbft's version of this library. Do not bundle it"),
                         first(
                                 jar,
@@ -53,7 +53,7 @@ final class LoadingScan {
             if (!name.startsWith("[")
                     && !name.startsWith("io/pbft/")
                     && !name.startsWith("org/jspecify/")
-                    && !PinnedJar.isSupplied(className(name))
+                    && !HostedJar.isSupplied(className(name))
                     && jar.getEntry(name + ".class") == null) {
                 warnings.add(className(reader.getClassName()) + ": the class " + className(name)
                         + " is missing, because a replica hides its class path. Bundle it into the jar");

@@ -5,6 +5,7 @@ import io.pbft.protocol.service.JarVersion;
 import io.pbft.protocol.service.WorkLimits;
 import io.pbft.replica.StateMachine;
 import io.pbft.replica.server.config.ServiceBuild;
+import io.pbft.replica.service.HostedJar;
 import io.pbft.replica.service.PinnedJar;
 import io.pbft.replica.service.ServiceProvider;
 import io.pbft.replica.service.Services;
@@ -28,7 +29,7 @@ import java.util.stream.Stream;
  */
 public record CandidateJar(
         Path file,
-        Optional<PinnedJar> pinned,
+        Optional<HostedJar> pinned,
         Optional<WorkLimits> limits,
         List<ServiceBuild> builds,
         List<Path> locations,
@@ -37,13 +38,13 @@ public record CandidateJar(
     public static CandidateJar read(
             Path file,
             List<Path> currentJars,
-            Function<PinnedJar, Optional<WorkLimits>> limits,
+            Function<HostedJar, Optional<WorkLimits>> limits,
             Function<ClusterConfig, Services> builtIn) {
         ServiceFiles current = ServiceFiles.of(currentJars);
         List<Path> locations =
                 Stream.concat(currentJars.stream(), Stream.of(file)).toList();
         if (PinnedJar.isPinned(file)) {
-            PinnedJar jar = ServiceFiles.readPinned(file);
+            HostedJar jar = ServiceFiles.readPinned(file);
             current.store().add(jar);
             JarVersion version = jar.version();
             ServiceBuild build =

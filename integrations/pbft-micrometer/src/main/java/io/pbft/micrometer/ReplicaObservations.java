@@ -11,12 +11,10 @@ import io.pbft.protocol.service.Traced;
 import io.pbft.replica.Operation;
 import io.pbft.replica.StateMachine;
 import io.pbft.replica.VersionedService;
-import io.pbft.replica.service.PinnedServices;
+import io.pbft.replica.service.Layer;
 import java.util.List;
 import java.util.Map;
-import java.util.Optional;
 import java.util.function.Function;
-import org.jetbrains.annotations.ApiStatus;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -32,7 +30,7 @@ import org.slf4j.LoggerFactory;
  * <p>Every replica must have this as its outermost layer. The registries may differ between replicas, and may be {@link
  * ObservationRegistry#NOOP}.
  */
-public final class ReplicaObservations implements StateMachine {
+public final class ReplicaObservations implements Layer {
     public static final String NAME = "pbft.execute";
 
     private static final Logger LOG = LoggerFactory.getLogger(ReplicaObservations.class);
@@ -69,15 +67,8 @@ public final class ReplicaObservations implements StateMachine {
     }
 
     @Override
-    @ApiStatus.Internal
-    @SuppressWarnings("exports")
-    public List<String> classPathServiceNames() {
-        return inner.classPathServiceNames();
-    }
-
-    @Override
-    public Optional<PinnedServices> pinnedServices() {
-        return inner.pinnedServices();
+    public StateMachine inner() {
+        return inner;
     }
 
     @Override

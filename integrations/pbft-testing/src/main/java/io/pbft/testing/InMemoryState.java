@@ -22,11 +22,11 @@ import io.pbft.replica.VersionedService;
 import io.pbft.replica.core.Input;
 import io.pbft.replica.driver.OperationView;
 import io.pbft.replica.limits.FailureText;
-import io.pbft.replica.limits.LimitedMachine;
 import io.pbft.replica.limits.WorkBudget;
 import io.pbft.replica.limits.WorkMeter;
 import io.pbft.replica.schema.ServiceSchema;
 import io.pbft.replica.service.Activation;
+import io.pbft.replica.service.JarMachine;
 import io.pbft.replica.service.TypedService;
 import io.pbft.replica.timer.DueTimers;
 import io.pbft.replica.timer.FailedTimers;
@@ -93,12 +93,11 @@ public final class InMemoryState implements State {
     }
 
     private StateMachine limited(StateMachine machine) {
-        return limits.isPresent() ? new LimitedMachine(machine, limits.get()) : machine;
+        return limits.isEmpty() || machine instanceof JarMachine ? machine : new JarMachine(machine, rules());
     }
 
     private StateMachine machineOf(TypedService service) {
-        StateMachine machine = limits.isPresent() ? service.create() : new LimitedMachine(service.create(), rules());
-        return Activation.withTableChanges(machine, service, rules());
+        return new JarMachine(service.create(), rules(), service, null);
     }
 
     private JarRules rules() {

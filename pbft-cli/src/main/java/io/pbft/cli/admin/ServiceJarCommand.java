@@ -15,7 +15,7 @@ import io.pbft.protocol.membership.ServiceReport;
 import io.pbft.protocol.service.JarVersion;
 import io.pbft.protocol.service.WorkLimits;
 import io.pbft.replica.legacy.NewApi;
-import io.pbft.replica.service.PinnedJar;
+import io.pbft.replica.service.HostedJar;
 import io.pbft.support.CliException;
 import io.pbft.support.Exit;
 import io.pbft.support.jar.ServiceFiles;
@@ -107,13 +107,13 @@ abstract class ServiceJarCommand implements Callable<Integer> {
                         + " Needs feature level 6.")
         private int minSteps;
 
-        private Action.ChangeJar withOptions(PinnedJar jar, int level, Action.ChangeJar plain) {
+        private Action.ChangeJar withOptions(HostedJar jar, int level, Action.ChangeJar plain) {
             Action.ChangeJar priced = minSteps > 0 ? plain.withMinSteps(minSteps) : plain;
             Action.ChangeJar change = unconfirmed ? priced.withoutConfirmation() : priced;
             return requireApi(jar, level, JarChanges.requireSupported(change, level));
         }
 
-        private static Action.ChangeJar requireApi(PinnedJar jar, int level, Action.ChangeJar change) {
+        private static Action.ChangeJar requireApi(HostedJar jar, int level, Action.ChangeJar change) {
             for (NewApi api : NewApi.hiddenAt(level)) {
                 jar.firstUseOfNewApi(api).ifPresent(use -> {
                     throw CliException.failed("cannot activate the jar, because " + use + " needs feature level "
@@ -142,7 +142,7 @@ abstract class ServiceJarCommand implements Callable<Integer> {
             if (minSteps < 0 || minSteps > JarRules.MIN_STEPS_MAX) {
                 throw CliException.usage("--min-steps must be 0 to " + JarRules.MIN_STEPS_MAX + ", found " + minSteps);
             }
-            PinnedJar pinned = ServiceFiles.readPinned(file);
+            HostedJar pinned = ServiceFiles.readPinned(file);
             JarVersion jar = pinned.version();
             Optional<WorkLimits> limits = limitOptions.forJar(pinned);
             if (unconfirmed || minSteps > 0) {

@@ -3,7 +3,7 @@ package io.pbft.cli.service;
 import io.pbft.protocol.membership.Feature;
 import io.pbft.protocol.membership.FeatureLevel;
 import io.pbft.protocol.service.WorkLimits;
-import io.pbft.replica.service.PinnedJar;
+import io.pbft.replica.service.HostedJar;
 import io.pbft.support.CliException;
 import java.util.Optional;
 import picocli.CommandLine.Option;
@@ -37,7 +37,7 @@ public final class WorkLimitOptions {
      * Returns the limits that the activation must name. A jar that uses API of release 0.6.0 names even the defaults, so that a
      * cluster below feature level 4 rejects it.
      */
-    public Optional<WorkLimits> forJar(PinnedJar jar) {
+    public Optional<WorkLimits> forJar(HostedJar jar) {
         if (steps.isEmpty() && depth.isEmpty() && jar.firstUseOfNewApi().isEmpty()) {
             return Optional.empty();
         }

@@ -9,8 +9,8 @@ import io.pbft.protocol.membership.JarRules;
 import io.pbft.protocol.service.WorkLimits;
 import io.pbft.replica.Operation;
 import io.pbft.replica.StateMachine;
-import io.pbft.replica.limits.LimitedMachine;
 import io.pbft.replica.limits.WorkBudget;
+import io.pbft.replica.service.JarMachine;
 import io.pbft.replica.service.PinnedJar;
 import io.pbft.replica.service.ServiceProvider;
 import java.io.IOException;
@@ -81,8 +81,8 @@ class AgreedCodeTest {
     }
 
     private static int callsPerTurn(Path jar, int level) throws IOException {
-        StateMachine machine = new LimitedMachine(
-                PinnedJar.read(jar).newProvider().create(), JarRules.atLevel(level, WorkLimits.DEFAULT));
+        StateMachine machine =
+                new JarMachine(PinnedJar.read(jar).newProvider().create(), JarRules.atLevel(level, WorkLimits.DEFAULT));
         WorkBudget budget = new WorkBudget(() -> 1, Long.MAX_VALUE);
         int calls = 0;
         while (calls < ALL_CALLS && budget.tryBegin(0)) {

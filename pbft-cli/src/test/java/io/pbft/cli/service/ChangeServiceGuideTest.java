@@ -22,6 +22,7 @@ import io.pbft.replica.kv.KvStateMachine;
 import io.pbft.replica.legacy.NewApi;
 import io.pbft.replica.server.NewCluster;
 import io.pbft.replica.server.ReplicaFolder;
+import io.pbft.replica.service.HostedJar;
 import io.pbft.replica.service.JarStore;
 import io.pbft.replica.service.PinnedJar;
 import io.pbft.replica.service.Services;
@@ -183,7 +184,7 @@ class ChangeServiceGuideTest {
 
     @Test
     void bytecodeRevealsInheritedMethods() throws IOException {
-        PinnedJar versioned = PinnedJar.read(build(2, sources.get(1), CURRENT));
+        HostedJar versioned = HostedJar.load(build(2, sources.get(1), CURRENT));
         assertThat(versioned.hasUnversionedMigration()).isFalse();
         assertThat(versioned.firstUseOfNewApi(NewApi.LEVEL_5)).contains("Escrows.onMigration");
 
@@ -194,7 +195,7 @@ class ChangeServiceGuideTest {
                     public void migrate(io.pbft.checkpoint.State state) {}
                 }
                 """;
-        PinnedJar released = PinnedJar.read(build(2, source, classPathWithoutOnMigration()));
+        HostedJar released = HostedJar.load(build(2, source, classPathWithoutOnMigration()));
         assertThat(released.hasUnversionedMigration()).isTrue();
         assertThat(released.firstUseOfNewApi(NewApi.LEVEL_5)).isEmpty();
         assertThat(released.newProvider().name()).isEqualTo("escrows");

@@ -25,6 +25,7 @@ import io.pbft.replica.environment.JarEnvironment;
 import io.pbft.replica.kv.KvStateMachine;
 import io.pbft.replica.limits.WorkMeter;
 import io.pbft.replica.service.Activation;
+import io.pbft.replica.service.HostedJar;
 import io.pbft.replica.service.JarStore;
 import io.pbft.replica.service.PinnedJar;
 import io.pbft.replica.service.ServiceProvider;
@@ -323,7 +324,8 @@ class FixedEnvironmentTest {
         PinnedJar jar = TableJars.of(temp, 1, "/*members*/", MEMBERS, "Row::id, A, B", key);
         MemoryStateStore store = new MemoryStateStore(new MemoryStateStore.Disk());
         activatedAt(6, jar, store).apply(Service.prefix("shop").concat(Bytes.utf8("put 2 0")));
-        assertThat(Activation.decodeAll(jar.newProvider(6), 6, store.state())).isOne();
+        assertThat(Activation.decodeAll(((HostedJar) jar).newProvider(6), 6, store.state()))
+                .isOne();
     }
 
     @Test
@@ -382,7 +384,7 @@ class FixedEnvironmentTest {
     }
 
     private static long signatureSteps(int level) {
-        ServiceProvider provider = PinnedJar.ofClass("keys", 1, Keys.class).newProvider(level);
+        ServiceProvider provider = ((HostedJar) PinnedJar.ofClass("keys", 1, Keys.class)).newProvider(level);
         return WorkMeter.measure(() -> WorkMeter.run(JarRules.atLevel(level, WorkLimits.DEFAULT), provider::create))
                 .steps();
     }

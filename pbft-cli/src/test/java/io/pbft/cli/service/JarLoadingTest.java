@@ -12,8 +12,10 @@ import io.pbft.protocol.service.WorkLimits;
 import io.pbft.replica.Operation;
 import io.pbft.replica.StateMachine;
 import io.pbft.replica.kv.KvStateMachine;
+import io.pbft.replica.service.HostedJar;
 import io.pbft.replica.service.JarStore;
 import io.pbft.replica.service.PinnedJar;
+import io.pbft.replica.service.PinnedServices;
 import io.pbft.replica.service.Services;
 import java.io.IOException;
 import java.net.URL;
@@ -178,7 +180,7 @@ class JarLoadingTest {
         PinnedJar pinned = PinnedJar.read(file);
         Services services =
                 Services.of(new KvStateMachine()).withJars(JarStore.of().add(pinned));
-        services.pinnedServices().orElseThrow().use(List.of(pinned.version()), limits);
+        PinnedServices.of(services).orElseThrow().use(List.of(pinned.version()), limits);
         return services;
     }
 
@@ -231,10 +233,10 @@ class JarLoadingTest {
     void hostSuppliesNoOptionalModuleOfASharedLibrary() {
         assertThat(List.of(
                         "com.fasterxml.jackson.databind.node.ObjectNode", "org.slf4j.Logger", "org.slf4j.event.Level"))
-                .allMatch(PinnedJar::isSupplied);
+                .allMatch(HostedJar::isSupplied);
         assertThat(List.of(
                         "com.fasterxml.jackson.datatype.jsr310.JavaTimeModule", "org.slf4j.bridge.SLF4JBridgeHandler"))
-                .noneMatch(PinnedJar::isSupplied);
+                .noneMatch(HostedJar::isSupplied);
     }
 
     @Test

@@ -58,7 +58,7 @@ class PinnedJarTest {
         assertThat(files.store().find(version.digest())).isPresent();
         assertThat(System.getProperty(PinnedEcho.RAN + "unreviewed")).isNull();
 
-        services.pinnedServices().orElseThrow().use(List.of(version), Map.of());
+        PinnedServices.of(services).orElseThrow().use(List.of(version), Map.of());
         assertThat(System.getProperty(PinnedEcho.RAN + "unreviewed")).isNotNull();
     }
 
@@ -77,7 +77,7 @@ class PinnedJarTest {
         assertThat(store.find(version.digest())).isEmpty();
         assertThat(store.versions()).doesNotContain(version);
         Services services = Services.of(new KvStateMachine()).withJars(store.add(checked));
-        services.pinnedServices().orElseThrow().use(List.of(version), Map.of());
+        PinnedServices.of(services).orElseThrow().use(List.of(version), Map.of());
         assertThat(answer(services)).isEqualTo("ab");
     }
 
@@ -149,9 +149,8 @@ class PinnedJarTest {
 
         JarStore store = JarStore.of();
         store.add(jar);
-        PinnedServices services = Services.of(new KvStateMachine())
-                .withJars(store)
-                .pinnedServices()
+        PinnedServices services = PinnedServices.of(
+                        Services.of(new KvStateMachine()).withJars(store))
                 .orElseThrow();
         Action.ChangeJar change = new Action.ChangeJar(jar.version(), Digest.ZERO);
         State state = new MemoryStateStore(new MemoryStateStore.Disk()).state();
@@ -184,7 +183,7 @@ class PinnedJarTest {
         PinnedJar jar = PinnedJar.read(TestJars.write(temp.resolve("probe.jar"), entries));
         Services services =
                 Services.of(new KvStateMachine()).withJars(JarStore.of().add(jar));
-        PinnedServices pinned = services.pinnedServices().orElseThrow();
+        PinnedServices pinned = PinnedServices.of(services).orElseThrow();
         State state = new MemoryStateStore(new MemoryStateStore.Disk()).state();
         ClassLoader host = Thread.currentThread().getContextClassLoader();
 
@@ -216,7 +215,7 @@ class PinnedJarTest {
                 return provider;
             });
             store.add(watched);
-            services.pinnedServices().orElseThrow().use(List.of(watched.version()), Map.of());
+            PinnedServices.of(services).orElseThrow().use(List.of(watched.version()), Map.of());
             assertThat(answer(services)).isEqualTo("v" + version);
         }
         Eventually.holds("the old class loaders are collected", () -> {

@@ -16,8 +16,8 @@ import io.pbft.protocol.service.WorkLimits;
 import io.pbft.replica.driver.ActivationTrial;
 import io.pbft.replica.driver.ActivationTrial.Call;
 import io.pbft.replica.kv.KvStateMachine;
+import io.pbft.replica.service.HostedJar;
 import io.pbft.replica.service.JarStore;
-import io.pbft.replica.service.PinnedJar;
 import io.pbft.replica.service.Services;
 import java.io.IOException;
 import java.nio.file.Path;
@@ -42,8 +42,8 @@ class WorkLimitsTest {
     private static final String EXCEEDED = "the service exceeded its limit of ";
 
     private static Path file;
-    private static PinnedJar first;
-    private static PinnedJar second;
+    private static HostedJar first;
+    private static HostedJar second;
 
     @Parameter
     private int level;
@@ -55,8 +55,8 @@ class WorkLimitsTest {
     @BeforeAll
     static void writeJars(@TempDir Path temp) throws IOException {
         file = TestJars.withNestedClasses(temp, Runaway.class, 1);
-        first = PinnedJar.read(file);
-        second = PinnedJar.read(TestJars.withNestedClasses(temp, Runaway.class, 2));
+        first = HostedJar.load(file);
+        second = HostedJar.load(TestJars.withNestedClasses(temp, Runaway.class, 2));
     }
 
     private static ActivationTrial newReplica(int initialLevel) {

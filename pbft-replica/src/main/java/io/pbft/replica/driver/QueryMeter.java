@@ -6,7 +6,7 @@ import io.pbft.crypto.Bytes;
 import io.pbft.replica.Operation;
 import io.pbft.replica.StateMachine;
 import io.pbft.replica.limits.CallWork;
-import io.pbft.replica.service.PinnedServices;
+import io.pbft.replica.service.Layer;
 import java.util.List;
 import java.util.Optional;
 
@@ -14,7 +14,7 @@ import java.util.Optional;
  * Measures the work of a query, so that a query with a short result cannot compute or scan for free. Not
  * thread-safe.
  */
-final class QueryMeter implements StateMachine {
+final class QueryMeter implements Layer {
     /** The charge for a lookup and for each entry of a scan, in addition to the bytes that they return. */
     static final int ACCESS_BYTES = 64;
 
@@ -31,8 +31,8 @@ final class QueryMeter implements StateMachine {
     }
 
     @Override
-    public Optional<PinnedServices> pinnedServices() {
-        return inner.pinnedServices();
+    public StateMachine inner() {
+        return inner;
     }
 
     @Override

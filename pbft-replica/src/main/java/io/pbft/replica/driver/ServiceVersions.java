@@ -38,7 +38,7 @@ final class ServiceVersions {
     ServiceVersions(StateMachine stateMachine, ActiveSettings settings) {
         this.stateMachine = stateMachine;
         this.settings = settings;
-        this.pinned = stateMachine.pinnedServices().orElse(null);
+        this.pinned = PinnedServices.of(stateMachine).orElse(null);
     }
 
     /** Lets a replay wait for a missing jar. A replica cannot wait here, because it would block its network. */
@@ -70,7 +70,7 @@ final class ServiceVersions {
                     "this build",
                     "",
                     "the cluster uses pinned jars, but this state machine cannot run them. Build it with"
-                            + " Services.withJars, and let each layer around that forward pinnedServices()");
+                            + " Services.withJars, and let each layer around that implement io.pbft.replica.service.Layer");
         }
         return pinned;
     }

@@ -5,9 +5,12 @@ package io.pbft.replica.limits;
  *
  * <p><i>Agreed</i> steps must be the same on every replica and in every later release, because they decide which calls a batch
  * defers. <i>Local</i> steps may differ, and only decide when this replica serves a client again.
+ *
+ * <p>A stored jar may bundle a built-in service, which calls {@link #ofThisThread} and {@link #addScanned}, so keep these names.
  */
 public final class CallWork {
-    private static final ThreadLocal<CallWork> OF_THREAD = ThreadLocal.withInitial(CallWork::new);
+    /** The budget of one batch. */
+    public static final long BATCH_STEPS = 1 << 23;
 
     /** The steps for each entry of a scan, without its bytes. */
     private static final int ENTRY_STEPS = 100;
@@ -18,10 +21,8 @@ public final class CallWork {
     private long minSteps;
     private boolean hasBudget = true;
 
-    private CallWork() {}
-
     public static CallWork ofThisThread() {
-        return OF_THREAD.get();
+        return CallContext.current().work();
     }
 
     /** Returns whether the cluster has the feature level of the budget. The test kits always do. */
@@ -57,10 +58,10 @@ public final class CallWork {
         agreedSteps += steps;
     }
 
-    /** Adds the counts of a {@link WorkMeter}. A call may exceed a limit at different points, so that charge is fixed. */
-    void addMetered(long steps, long agreedPart, boolean hasExceededLimit) {
+    /** Adds the counts of a meter. */
+    public void addMetered(long steps, long agreedPart) {
         meteredSteps += steps;
-        agreedSteps += hasExceededLimit ? WorkBudget.STEPS : agreedPart;
+        agreedSteps += agreedPart;
     }
 
     /** Adds local steps for an access to the state, which is the only visible work of a service without limits. */
@@ -69,15 +70,15 @@ public final class CallWork {
     }
 
     /** The parts of a bundle share one work limit, so the bundle pays only the highest of their minimum prices. */
-    void raiseMinSteps(long steps) {
+    public void raiseMinSteps(long steps) {
         minSteps = Math.max(minSteps, steps);
     }
 
-    long minSteps() {
+    public long minSteps() {
         return minSteps;
     }
 
-    long agreedSteps() {
+    public long agreedSteps() {
         return agreedSteps;
     }
 

@@ -17,8 +17,6 @@ import org.jspecify.annotations.Nullable;
  * not return. It reads no clock, takes no lock and never affects a result.
  */
 public final class ServiceCallTracker {
-    private static final ThreadLocal<ServiceCallTracker> OF_THREAD = ThreadLocal.withInitial(ServiceCallTracker::new);
-
     private final AtomicReference<@Nullable Call> current = new AtomicReference<>();
     private Consumer<Call> batchCallListener = call -> {};
     private BiConsumer<Call, Boolean> resultListener = (call, succeeded) -> {};
@@ -46,10 +44,10 @@ public final class ServiceCallTracker {
         }
     }
 
-    private ServiceCallTracker() {}
+    ServiceCallTracker() {}
 
     public static ServiceCallTracker ofThisThread() {
-        return OF_THREAD.get();
+        return HostContext.ofThisThread().tracker;
     }
 
     /** Returns the name of the service that an operation or key belongs to, which is empty for the unnamed service. */
@@ -132,8 +130,7 @@ public final class ServiceCallTracker {
         current.setOpaque(null);
     }
 
-    /** Runs the code of {@code part}, which a layer has derived from {@code enclosing}. */
-    public <T> T runNested(Operation enclosing, Operation part, boolean isTimer, Supplier<T> code) {
+    <T> T runNested(Operation enclosing, Operation part, boolean isTimer, Supplier<T> code) {
         Call outer = current.getPlain();
         if (outer == null || outer.kind == Kind.MIGRATION) {
             return code.get();

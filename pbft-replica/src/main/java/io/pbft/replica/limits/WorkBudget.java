@@ -11,7 +11,7 @@ import java.util.function.LongSupplier;
  * Not thread-safe.
  */
 public final class WorkBudget {
-    public static final long STEPS = 1 << 23;
+    public static final long STEPS = CallWork.BATCH_STEPS;
 
     /** A call is free up to this many steps, plus those for its operation. The size of a batch bounds such calls. */
     public static final long FREE_STEPS = 1 << 14;

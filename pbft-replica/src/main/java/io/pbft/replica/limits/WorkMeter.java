@@ -5,7 +5,6 @@ import io.pbft.protocol.check.MachineErrors;
 import io.pbft.protocol.membership.JarRules;
 import io.pbft.protocol.service.WorkLimits;
 import io.pbft.protocol.service.rules.ForeignMessages;
-import io.pbft.protocol.service.rules.FormatMeter;
 import io.pbft.protocol.service.rules.JarBehavior;
 import java.util.Objects;
 import java.util.function.Supplier;
@@ -29,42 +28,26 @@ public final class WorkMeter {
     /** Limits the data that a call with the default limits can read or allocate to 80 MB, which the smallest heap can hold. */
     static final int BYTES_PER_STEP = 8;
 
-    /** A format continues deep JSON on a new thread while the caller waits, so that thread must use the caller's meter. */
-    private static final ThreadLocal<WorkMeter> CURRENT = ThreadLocal.withInitial(
-            () -> FormatMeter.get() instanceof FormatCharges inherited ? inherited.meter() : unlimited());
-
-    private record FormatCharges(WorkMeter meter) implements FormatMeter.Call {
-        @Override
-        public int level() {
-            return meter.level;
-        }
-
-        @Override
-        public void charge(long steps) {
-            meter.orLogging().chargeData(steps > meter.stepsMax ? meter.stepsMax + 1 : steps);
-        }
-    }
-
-    private final long stepsMax;
+    final long stepsMax;
     private final int depthMax;
 
     /** The feature level of the jar's activation, or 0 outside a limited call and {@link #runStart}. */
-    private final int level;
+    final int level;
 
     private @Nullable WorkMeter outer;
     private @Nullable WorkMeter logging;
-    private boolean isMigration;
+    boolean isMigration;
 
     /** Whether the calls within this meter continue its counts. */
     private boolean isShared;
 
     private long exactSteps;
     private long variableSteps;
-    private long exactDataSteps;
-    private long variableDataSteps;
+    long exactDataSteps;
+    long variableDataSteps;
 
     /** The steps for the batch budget, which consist of the exact data and the work of {@link AgreedCode}. */
-    private long agreedSteps;
+    long agreedSteps;
 
     private long writtenBytes;
     private int deepest;
@@ -96,12 +79,12 @@ public final class WorkMeter {
         this.depthMax = depthMax;
     }
 
-    private static WorkMeter unlimited() {
+    static WorkMeter unlimited() {
         return new WorkMeter(Long.MAX_VALUE, Integer.MAX_VALUE, 0);
     }
 
     static WorkMeter current() {
-        return CURRENT.get();
+        return HostContext.ofThisThread().meter;
     }
 
     /** Returns the meter to charge. Each replica has its own log level, so the arguments of a logger have a separate meter. */
@@ -109,7 +92,7 @@ public final class WorkMeter {
         return current().orLogging();
     }
 
-    private WorkMeter orLogging() {
+    WorkMeter orLogging() {
         if (callee != MeteredFrame.LOGGER) {
             return this;
         }
@@ -117,11 +100,6 @@ public final class WorkMeter {
             logging = new WorkMeter(stepsMax, depthMax, level);
         }
         return logging;
-    }
-
-    /** Returns whether a limited call is running, and no method of its jar is on the stack. */
-    public static boolean isCalledByReplica() {
-        return current().isLimited() && current().depth == 0;
     }
 
     /** @throws LimitExceededException if the code exceeds a limit, even if it later returns or throws */
@@ -139,18 +117,8 @@ public final class WorkMeter {
         return meter.run(code);
     }
 
-    /** Runs a timer with the current limits, but with its own counts, so that it cannot fail the enclosing operation. */
-    public static <T> T runSeparately(Supplier<T> code) {
+    static <T> T runSeparately(Supplier<T> code) {
         return new WorkMeter(current().stepsMax, current().depthMax, current().level).runAlone(code);
-    }
-
-    /** Returns whether the current call is a migration of a jar with limits. */
-    public static boolean isMigration() {
-        return current().isMigration;
-    }
-
-    public static long operationStepsMax() {
-        return current().stepsMax / (current().isMigration ? MIGRATION_FACTOR : 1);
     }
 
     /**
@@ -160,9 +128,9 @@ public final class WorkMeter {
      * @param isIsolated omits the part's steps from the call, so that they decide nothing. If such a part exceeds the
      *     limit, it uses up the batch budget
      */
-    public static <T> T runPart(Supplier<T> code, boolean isIsolated) {
+    static <T> T runPart(Supplier<T> code, long stepsMax, boolean isIsolated, T ifExceeded) {
         current().requireWithinLimits();
-        WorkMeter part = new WorkMeter(operationStepsMax(), current().depthMax, current().level);
+        WorkMeter part = new WorkMeter(stepsMax, current().depthMax, current().level);
         WorkMeter call = part.open();
         part.depth = call.depth;
         part.isVariable = call.isVariable;
@@ -174,15 +142,14 @@ public final class WorkMeter {
             return result;
         } catch (Throwable e) {
             MachineErrors.rethrow(e);
-            Error cause = part.findExcess();
-            if (cause == null) {
+            if (part.findExcess() == null) {
                 throw e;
             }
-            throw new LimitExceededException(cause);
+            return ifExceeded;
         } finally {
             call.makeCurrent();
             if (isIsolated) {
-                CallWork.ofThisThread().addMetered(part.totalSteps(), 0, false);
+                CallWork.ofThisThread().addMetered(part.totalSteps(), 0);
                 call.agreedSteps += part.exceeded == null ? 0 : Math.max(part.stepsMax, WorkBudget.STEPS);
             } else if (part.exceeded == null) {
                 call.exactSteps += part.exactSteps;
@@ -209,13 +176,7 @@ public final class WorkMeter {
         }
     }
 
-    /** Runs work of pbft that is no part of the current call. */
-    public static void runUnlimited(Runnable code) {
-        measure(code);
-    }
-
-    /** Runs the parts of a bundle, whose steps add up. */
-    public static <T> T runTogether(Supplier<T> code) {
+    static <T> T runTogether(Supplier<T> code) {
         if (current().isLimited() || current().isShared) {
             return code.get();
         }
@@ -234,7 +195,7 @@ public final class WorkMeter {
         return meter.peak;
     }
 
-    private boolean isLimited() {
+    boolean isLimited() {
         return stepsMax < Long.MAX_VALUE;
     }
 
@@ -277,11 +238,10 @@ public final class WorkMeter {
             enclosing.peak = enclosing.peak.max(peak);
             if (isLimited()) {
                 enclosing.peak = enclosing.peak.max(new Usage(largestCount(), deepest));
+                long agreed = JarBehavior.BUDGETED_STEPS.appliesAt(level) ? agreedSteps : 0;
+                // A call may exceed a limit at different points, so that charge is fixed.
                 CallWork.ofThisThread()
-                        .addMetered(
-                                totalSteps() - stepsBefore,
-                                JarBehavior.BUDGETED_STEPS.appliesAt(level) ? agreedSteps : 0,
-                                exceeded != null);
+                        .addMetered(totalSteps() - stepsBefore, exceeded == null ? agreed : WorkBudget.STEPS);
             }
         }
     }
@@ -312,8 +272,7 @@ public final class WorkMeter {
     }
 
     private void makeCurrent() {
-        CURRENT.set(this);
-        FormatMeter.set(JarBehavior.METERED_DATA.appliesAt(level) ? new FormatCharges(this) : null);
+        HostContext.ofThisThread().meter = this;
     }
 
     /** A class initializer runs in whichever call first needs the class, so it must not count towards that call. */
@@ -359,17 +318,6 @@ public final class WorkMeter {
             exactDataSteps += steps;
         }
         requireWithinLimits();
-    }
-
-    /** Returns the steps of the current call for data, which are 0 below feature level 5. */
-    public static long dataSteps() {
-        WorkMeter meter = current();
-        return meter.exactDataSteps + meter.variableDataSteps;
-    }
-
-    /** Returns the steps of the current call that are the same on every replica. */
-    public static long agreedSteps() {
-        return current().agreedSteps;
     }
 
     private long totalSteps() {

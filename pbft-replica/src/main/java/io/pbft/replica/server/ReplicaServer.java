@@ -114,12 +114,12 @@ public final class ReplicaServer implements AutoCloseable {
         ReplicaIdentity.address(newest, id, folder);
         DirectoryMarkers.requireDirectory(folder);
         ServiceIdentity.of(stateMachine).checkAndStore(folder);
-        stateMachine.pinnedServices().ifPresent(PinnedServices::claim);
-        stateMachine.pinnedServices().ifPresent(jars -> jars.keepJarsIn(folder.keptJars()));
+        PinnedServices.of(stateMachine).ifPresent(PinnedServices::claim);
+        PinnedServices.of(stateMachine).ifPresent(jars -> jars.keepJarsIn(folder.keptJars()));
         try {
             return new ReplicaServer(newest, id, folder, stateMachine, options, storage);
         } catch (RuntimeException | Error e) {
-            stateMachine.pinnedServices().ifPresent(PinnedServices::release);
+            PinnedServices.of(stateMachine).ifPresent(PinnedServices::release);
             throw e;
         }
     }
@@ -242,7 +242,7 @@ public final class ReplicaServer implements AutoCloseable {
      */
     private void restartWithJar(JarVersion jar) {
         try {
-            while (!isClosed() && !stateMachine.pinnedServices().orElseThrow().holds(jar)) {
+            while (!isClosed() && !PinnedServices.of(stateMachine).orElseThrow().holds(jar)) {
                 Thread.sleep(POLL_MILLIS);
             }
             synchronized (restartLock) {
@@ -366,7 +366,7 @@ public final class ReplicaServer implements AutoCloseable {
             currentServer.close();
             proofMerger.close();
             if (wasRunning) {
-                stateMachine.pinnedServices().ifPresent(PinnedServices::release);
+                PinnedServices.of(stateMachine).ifPresent(PinnedServices::release);
             }
         }
     }

@@ -3,14 +3,13 @@ package io.pbft.replica.service;
 import io.pbft.checkpoint.State;
 import io.pbft.checkpoint.StateView;
 import io.pbft.crypto.Bytes;
-import io.pbft.protocol.membership.JarRules;
 import io.pbft.protocol.service.Format;
 import io.pbft.protocol.service.Service;
 import io.pbft.protocol.service.TypeSchema;
 import io.pbft.protocol.service.TypedOperations;
 import io.pbft.protocol.service.rules.JarBehavior;
 import io.pbft.replica.Operation;
-import io.pbft.replica.StateMachine;
+import io.pbft.replica.limits.JarCode;
 import io.pbft.replica.limits.MeteredState;
 import io.pbft.replica.limits.WorkMeter;
 import io.pbft.replica.schema.ServiceSchema;
@@ -25,14 +24,11 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
 import java.util.TreeMap;
-import org.jetbrains.annotations.ApiStatus;
 
 /**
- * Internal. Migrates and checks the data of a service for its next version, from feature level 5 on. The messages become
+ * Migrates and checks the data of a service for its next version, from feature level 5 on. The messages become
  * replicated results, so they must not change.
  */
-@ApiStatus.Internal
-@SuppressWarnings("exports")
 public final class Activation {
     private static final String WAY_BACK = ". To go back, give the old handlers the next version number, and keep the"
             + " stored records. Only a conversion drops a row's field, and migrations are not undone";
@@ -49,14 +45,14 @@ public final class Activation {
         });
         Optional<TypedService> typed = provider.typedService();
         return new ServiceSchema(
-                typed.map(service -> service.migrations.latest()).orElse(0),
+                typed.map(service -> Migrations.of(service).latest()).orElse(0),
                 tables,
                 typed.map(service -> TypeSchema.ofRecords(service.timerTypes())));
     }
 
     /** Prepares the state of a new service, which runs no migration. */
     static ServiceSchema runFirst(ServiceProvider provider, int version, State own) {
-        provider.typedService().ifPresent(typed -> typed.migrations.requireNoneAfter(version));
+        provider.typedService().ifPresent(typed -> Migrations.of(typed).requireNoneAfter(version));
         new TableChanges(provider.tables()).activate(MeteredState.of(own), version, false);
         return schemaOf(provider);
     }
@@ -72,9 +68,11 @@ public final class Activation {
         Optional<TypedService> typed = provider.typedService();
         Optional<Integer> migrated = before.map(ServiceSchema::migration);
         TableChanges tables = new TableChanges(provider.tables());
-        State metered = tables.forMigration(own);
+        TableChanges.beginMigration();
+        State metered =
+                MeteredState.of(own, key -> tables.onMigrationPut(own, key), key -> tables.onMigrationDelete(own, key));
         provider.migrate(metered);
-        typed.ifPresent(service -> service.migrations.run(version, migrated, service.newTransaction(context, metered)));
+        typed.ifPresent(service -> Migrations.of(service).run(version, migrated, context, metered));
 
         // The checks follow the migration, which may delete or replace the values that a change would affect.
         ServiceSchema next = schemaOf(provider);
@@ -82,19 +80,14 @@ public final class Activation {
         typed.ifPresent(service -> checkTimers(
                 before.flatMap(ServiceSchema::timers),
                 next.timers().orElseThrow(),
-                service.retiredTimers,
+                Migrations.of(service).retiredTimers(),
                 timersOf(service, own)));
         tables.activate(
                 MeteredState.of(own),
                 version,
                 before.isPresent() && !before.get().tables().isEmpty());
-        BuildingMachine.releaseTimers(own);
+        JarMachine.releaseTimers(own);
         return typed.isPresent() ? next : new ServiceSchema(migrated.orElse(0), next.tables(), next.timers());
-    }
-
-    /** Returns a state machine that also continues the changes of tables that {@link #run} has started. */
-    public static StateMachine withTableChanges(StateMachine machine, ServiceProvider provider, JarRules rules) {
-        return new BuildingMachine(machine, provider, rules);
     }
 
     private static void checkRows(

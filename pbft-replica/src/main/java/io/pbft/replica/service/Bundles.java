@@ -9,13 +9,10 @@ import io.pbft.protocol.service.Bundle;
 import io.pbft.replica.Operation;
 import io.pbft.replica.StateMachine;
 import io.pbft.replica.VersionedService;
-import io.pbft.replica.limits.ServiceCallTracker;
-import io.pbft.replica.limits.WorkMeter;
+import io.pbft.replica.limits.CallContext;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.Optional;
 import java.util.function.Function;
-import org.jetbrains.annotations.ApiStatus;
 
 /**
  * A layer that executes the operations of a {@link Bundle} atomically. Bundled queries all see the same state. Other
@@ -25,7 +22,7 @@ import org.jetbrains.annotations.ApiStatus;
  * StateMachine machine = Bundles.over(Services.of(new KvStateMachine()).with("bank", new BankLedger()));
  * }</pre>
  */
-public final class Bundles implements StateMachine {
+public final class Bundles implements Layer {
     private final StateMachine inner;
 
     private Bundles(StateMachine inner) {
@@ -48,15 +45,8 @@ public final class Bundles implements StateMachine {
     }
 
     @Override
-    @ApiStatus.Internal
-    @SuppressWarnings("exports")
-    public List<String> classPathServiceNames() {
-        return inner.classPathServiceNames();
-    }
-
-    @Override
-    public Optional<PinnedServices> pinnedServices() {
-        return inner.pinnedServices();
+    public StateMachine inner() {
+        return inner;
     }
 
     @Override
@@ -68,7 +58,7 @@ public final class Bundles implements StateMachine {
         if (!Bundle.is(operation.payloadView()) || operation.client() == FiredTimer.CLIENT) {
             return run.apply(operation);
         }
-        return WorkMeter.runTogether(() -> runParts(operation, run));
+        return CallContext.current().runTogether(() -> runParts(operation, run));
     }
 
     private static Bytes runParts(Operation operation, Function<Operation, Bytes> run) {
@@ -78,11 +68,11 @@ public final class Bundles implements StateMachine {
         int space = operation.resultBytesMax() - Integer.BYTES * (1 + parts.size());
         // Check the size after each result, so that an oversized bundle fails before all results are in memory.
         long left = Limits.RESULT_BYTES_MAX;
-        ServiceCallTracker tracker = ServiceCallTracker.ofThisThread();
+        CallContext context = CallContext.current();
         for (Bytes part : parts) {
             Operation single =
                     operation.nested(results.size()).withPayload(part).withResultBytesMax(Math.max(0, space));
-            Bytes result = tracker.runNested(operation, single, false, () -> run.apply(single));
+            Bytes result = context.runNested(operation, single, false, () -> run.apply(single));
             space -= result.size();
             left -= result.size();
             if (left < 0) {

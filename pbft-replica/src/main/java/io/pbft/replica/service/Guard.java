@@ -10,7 +10,6 @@ import io.pbft.replica.StateMachine;
 import io.pbft.replica.VersionedService;
 import java.util.List;
 import java.util.Optional;
-import org.jetbrains.annotations.ApiStatus;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -22,7 +21,7 @@ import org.jspecify.annotations.Nullable;
  * Timers} and {@link Services}, because clients have no permissions for the keys of those layers. For the same reason,
  * it belongs inside each version of a {@link io.pbft.replica.Releases}.
  */
-public final class Guard implements StateMachine {
+public final class Guard implements Layer {
     private final StateMachine inner;
 
     private Guard(StateMachine inner) {
@@ -47,15 +46,8 @@ public final class Guard implements StateMachine {
     }
 
     @Override
-    @ApiStatus.Internal
-    @SuppressWarnings("exports")
-    public List<String> classPathServiceNames() {
-        return inner.classPathServiceNames();
-    }
-
-    @Override
-    public Optional<PinnedServices> pinnedServices() {
-        return inner.pinnedServices();
+    public StateMachine inner() {
+        return inner;
     }
 
     @Override

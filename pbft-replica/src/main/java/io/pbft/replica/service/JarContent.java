@@ -51,7 +51,7 @@ final class JarContent extends URLStreamHandler {
     }
 
     private static byte[] requireJava17(String name, byte[] bytes) {
-        if (name.endsWith(".class") && PinnedJar.needsNewerJavaThan(17, bytes)) {
+        if (name.endsWith(".class") && HostedJar.needsNewerJavaThan(17, bytes)) {
             // This message becomes a replicated result, so it must not change.
             throw new IllegalStateException(
                     "the jar has a class in META-INF/versions that is meant for Java 17 or earlier,"

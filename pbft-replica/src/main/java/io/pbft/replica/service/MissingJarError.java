@@ -1,14 +1,11 @@
 package io.pbft.replica.service;
 
 import io.pbft.protocol.service.JarVersion;
-import org.jetbrains.annotations.ApiStatus;
 
 /**
  * Stops a replica or a replay that lacks a jar which the cluster has agreed on. It is an error because the lack is local, and
  * so must never become the result of an operation.
  */
-@ApiStatus.Internal
-@SuppressWarnings("exports")
 public final class MissingJarError extends Error {
     private static final long serialVersionUID = 1;
 

@@ -4,7 +4,7 @@ import io.pbft.checkpoint.SizeLimit;
 import io.pbft.checkpoint.State;
 import io.pbft.crypto.Bytes;
 import io.pbft.protocol.Limits;
-import io.pbft.replica.limits.WorkMeter;
+import io.pbft.replica.limits.CallContext;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.Deque;
@@ -39,7 +39,7 @@ final class NestedTransaction implements State {
 
     /** Is free of charge, or a timer with many writes would fail every operation before which it fires. */
     void rollBack() {
-        WorkMeter.runUnlimited(this::undoWrites);
+        CallContext.current().runRollback(this::undoWrites);
     }
 
     private void undoWrites() {

@@ -14,7 +14,7 @@ import io.pbft.protocol.service.Service;
 import io.pbft.replica.Operation;
 import io.pbft.replica.StateMachine;
 import io.pbft.replica.VersionedService;
-import io.pbft.replica.limits.LimitedMachine;
+import io.pbft.replica.limits.JarCode;
 import io.pbft.replica.limits.MeteredState;
 import io.pbft.replica.limits.WorkMeter;
 import io.pbft.replica.schema.ServiceSchema;
@@ -30,26 +30,24 @@ import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.function.Function;
 import java.util.stream.Stream;
-import org.jetbrains.annotations.ApiStatus;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.LoggerFactory;
 
 /**
- * Runs the pinned jars that the replicated state names, for one replica or replay. Applications need this type only to write
- * a layer; see {@link StateMachine#pinnedServices}.
+ * Runs the pinned jars that the replicated state names, for one replica or replay.
  *
  * <p>No result depends on the content of the {@link JarStore}, because a missing jar stops execution. The messages of all
  * {@link IllegalStateException}s become replicated results, so they must not change.
  */
-public final class PinnedServices {
-    private final JarStore store;
+public final class PinnedServices implements JarHost.ActiveJars {
+    private final HostedJarStore store;
     private final AtomicBoolean claimed = new AtomicBoolean();
 
     /** The loaded services by prefix. A replaced version becomes unreachable together with its class loader. */
     private Map<Bytes, LoadedService> services = Map.of();
 
     /** The jars by service, which an activation may need although an operator has replaced the file with its successor. */
-    private final Map<String, PinnedJar> lastLoaded = new TreeMap<>();
+    private final Map<String, HostedJar> lastLoaded = new TreeMap<>();
 
     /** The jars whose last start has failed here, with the number of calls of {@link #preload} since the first failure. */
     private final Map<JarVersion, Long> broken = new ConcurrentHashMap<>();
@@ -62,13 +60,16 @@ public final class PinnedServices {
     private boolean bundlesActive = true;
     private boolean suspensionTextActive;
 
-    PinnedServices(JarStore store) {
+    PinnedServices(HostedJarStore store) {
         this.store = store;
     }
 
-    /** Internal. Returns the jars that can run here, including loaded or active jars whose files are gone. Thread-safe. */
-    @ApiStatus.Internal
-    @SuppressWarnings("exports")
+    /** Returns the part of a state machine that runs pinned jars, if it was built with {@link Services#withJars}. */
+    public static Optional<PinnedServices> of(StateMachine machine) {
+        return Services.find(machine).flatMap(Services::activeJars).map(PinnedServices.class::cast);
+    }
+
+    /** Returns the jars that can run here, including loaded or active jars whose files are gone. Thread-safe. */
     public List<JarVersion> availableJars(List<JarVersion> active) {
         List<JarVersion> stored = store.versions();
         archive.ifPresent(store::copyTo);
@@ -83,9 +84,7 @@ public final class PinnedServices {
                 .toList();
     }
 
-    /** Internal. Returns whether the store holds this jar now. Thread-safe. */
-    @ApiStatus.Internal
-    @SuppressWarnings("exports")
+    /** Returns whether the store holds this jar now. Thread-safe. */
     public boolean holds(JarVersion jar) {
         return find(jar).isPresent();
     }
@@ -96,20 +95,16 @@ public final class PinnedServices {
         return found.or(() -> archive.flatMap(kept -> kept.find(jar.digest())));
     }
 
-    private PinnedJar require(JarVersion jar) {
-        return find(jar).orElseGet(() -> store.require(jar));
+    private HostedJar require(JarVersion jar) {
+        return (HostedJar) find(jar).orElseGet(() -> store.require(jar));
     }
 
-    /** Internal. Until {@link #release}, copies each jar file to this directory before the replica reports or runs it. */
-    @ApiStatus.Internal
-    @SuppressWarnings("exports")
+    /** Until {@link #release}, copies each jar file to this directory before the replica reports or runs it. */
     public void keepJarsIn(Path directory) {
         archive = Optional.of(new JarArchive(directory));
     }
 
-    /** Internal. Prevents two running replicas from sharing this object, because they may be at different versions. */
-    @ApiStatus.Internal
-    @SuppressWarnings("exports")
+    /** Prevents two running replicas from sharing this object, because they may be at different versions. */
     public void claim() {
         if (!claimed.compareAndSet(false, true)) {
             throw new IllegalArgumentException(
@@ -117,22 +112,18 @@ public final class PinnedServices {
         }
     }
 
-    /** Internal. Reverses {@link #claim}. */
-    @ApiStatus.Internal
-    @SuppressWarnings("exports")
+    /** Reverses {@link #claim}. */
     public void release() {
         archive = Optional.empty();
         claimed.set(false);
     }
 
     /**
-     * Internal. Routes operations to the given jars, which must be those of the current state.
+     * Routes operations to the given jars, which must be those of the current state.
      *
      * @throws MissingJarError if the store lacks one of them
      * @throws ConfigException if one of them cannot create its state machine
      */
-    @ApiStatus.Internal
-    @SuppressWarnings("exports")
     public void use(List<JarVersion> active, Map<String, JarRules> rules) {
         if (active.equals(jarsInUse) && rules.equals(rulesInUse)) {
             return;
@@ -152,9 +143,7 @@ public final class PinnedServices {
         rulesInUse = rules;
     }
 
-    /** Internal. Starts the active jars, so that the status omits a broken jar before an activation needs it. */
-    @ApiStatus.Internal
-    @SuppressWarnings("exports")
+    /** Starts the active jars, so that the status omits a broken jar before an activation needs it. */
     public void preload(List<JarVersion> active, Map<String, JarRules> rules) {
         for (JarVersion jar : active) {
             // A failure may be transient, but each start delays the core, so the interval between retries doubles.
@@ -177,16 +166,15 @@ public final class PinnedServices {
         }
     }
 
-    /** Internal. Sets whether {@link Services} executes the bundles for these jars, and whether errors mention repairs. */
-    @ApiStatus.Internal
-    @SuppressWarnings("exports")
+    /** Sets whether {@link Services} executes the bundles for these jars, and whether errors mention repairs. */
     public void setFeatures(boolean bundles, boolean suspensionText) {
         bundlesActive = bundles;
         suspensionTextActive = suspensionText;
     }
 
     /** Is false until the first activation, so that replicas can add {@link Services#withJars} one at a time. */
-    boolean runsBundles() {
+    @Override
+    public boolean runsBundles() {
         return bundlesActive && !services.isEmpty();
     }
 
@@ -199,16 +187,13 @@ public final class PinnedServices {
         if (version.isRetired()) {
             return new RetiredMachine(version.service());
         }
-        PinnedJar jar = require(version);
+        HostedJar jar = require(version);
         lastLoaded.put(version.service(), jar);
         try {
             ServiceProvider provider = newProvider(jar, rules);
             ClassLoader loader = provider.getClass().getClassLoader();
-            StateMachine machine = new JarMachine(JarCode.run(loader, () -> create(version, jar, provider)), loader);
-            if (rules.isPresent() && rules.get().has(Feature.JAR_LEVELS)) {
-                return new BuildingMachine(new LimitedMachine(machine, rules.get()), provider, rules.get());
-            }
-            return rules.isPresent() ? new LimitedMachine(machine, rules.get()) : machine;
+            StateMachine machine = JarCode.run(loader, () -> create(version, jar, provider));
+            return new JarMachine(machine, rules.orElse(null), provider, loader);
         } catch (RuntimeException e) {
             // The jar has worked at its activation, so the cause may be local and must not become a result.
             throw new ConfigException("--service", "", describeFailedStart(version, e));
@@ -220,12 +205,12 @@ public final class PinnedServices {
     }
 
     /** A jar from a file sets its own class loader, which does not exist before this call. */
-    private static ServiceProvider newProvider(PinnedJar jar, Optional<JarRules> rules) {
+    private static ServiceProvider newProvider(HostedJar jar, Optional<JarRules> rules) {
         int level = rules.map(JarRules::level).orElse(FeatureLevel.BASE);
         return JarCode.run(PinnedServices.class.getClassLoader(), () -> jar.newProvider(level));
     }
 
-    private static StateMachine create(JarVersion version, PinnedJar jar, ServiceProvider provider) {
+    private static StateMachine create(JarVersion version, HostedJar jar, ServiceProvider provider) {
         if (!jar.version().equals(version) || !version.service().equals(provider.name())) {
             throw new IllegalStateException("the jar's manifest or provider does not match " + version.describe());
         }
@@ -236,15 +221,14 @@ public final class PinnedServices {
         return machine;
     }
 
-    /** Returns the state machine for a prefix, or null if that service has never had a pinned jar. */
-    @Nullable
-    StateMachine machineFor(Bytes prefix) {
+    @Override
+    public @Nullable StateMachine machineFor(Bytes prefix) {
         LoadedService service = services.get(prefix);
         return service == null ? null : service.machine();
     }
 
     /**
-     * Internal. Checks an approved change against the active jars, runs its migration, and returns the jars that are then
+     * Checks an approved change against the active jars, runs its migration, and returns the jars that are then
      * active. If it throws an exception, the caller must roll back the state.
      *
      * @param context supplies the time, the organizations and the random values of a typed migration
@@ -252,8 +236,6 @@ public final class PinnedServices {
      * @throws MissingJarError if the change is valid but the store lacks a jar that it needs. The state is then unchanged
      * @throws ServiceConfigurationError if the change needs the replaced jar, which does not start here
      */
-    @ApiStatus.Internal
-    @SuppressWarnings("exports")
     public List<JarVersion> change(
             List<JarVersion> active,
             Map<String, JarRules> activeRules,
@@ -279,7 +261,7 @@ public final class PinnedServices {
             throw new IllegalStateException(
                     "a cluster has at most " + JarVersion.SERVICES_MAX + " services with pinned jars");
         }
-        PinnedJar jar = next.isRetired() ? null : require(next);
+        HostedJar jar = next.isRetired() ? null : require(next);
         if (before.isEmpty()) {
             own.delete(VersionedService.ACTIVE_VERSION_KEY);
         }
@@ -313,7 +295,7 @@ public final class PinnedServices {
             JarVersion old,
             Optional<JarRules> oldRules,
             JarVersion next,
-            PinnedJar nextJar,
+            HostedJar nextJar,
             JarRules rules,
             StateView data) {
         if (old.isRetired()
@@ -324,8 +306,8 @@ public final class PinnedServices {
                     ? Optional.empty()
                     : Optional.of(new ServiceSchema(0, Map.of(), Optional.empty()));
         }
-        PinnedJar loaded = lastLoaded.get(old.service());
-        PinnedJar jar = loaded != null && loaded.version().equals(old) ? loaded : require(old);
+        HostedJar loaded = lastLoaded.get(old.service());
+        HostedJar jar = loaded != null && loaded.version().equals(old) ? loaded : require(old);
         ServiceProvider provider;
         try {
             provider = newProvider(jar, oldRules);
@@ -341,9 +323,9 @@ public final class PinnedServices {
 
     /** Runs work within the limits of a migration, with classes that are discarded afterwards. */
     private static <T> T withProvider(
-            JarVersion version, PinnedJar jar, JarRules rules, Function<ServiceProvider, T> work) {
+            JarVersion version, HostedJar jar, JarRules rules, Function<ServiceProvider, T> work) {
         return WorkMeter.runMigration(rules, () -> {
-            Migrations.LATEST_DECLARED.remove();
+            Migrations.forgetDeclared();
             ServiceProvider provider = newProvider(jar, Optional.of(rules));
             return JarCode.run(provider.getClass().getClassLoader(), () -> {
                 create(version, jar, provider);
@@ -355,7 +337,7 @@ public final class PinnedServices {
 
     /** Activates a jar below feature level 5. */
     private static StateMachine migrate(
-            JarVersion next, PinnedJar jar, Optional<JarRules> rules, int previous, State own) {
+            JarVersion next, HostedJar jar, Optional<JarRules> rules, int previous, State own) {
         // These classes are discarded, so a replica that has restarted since has the same static fields.
         ServiceProvider provider = newProvider(jar, rules);
         return JarCode.run(provider.getClass().getClassLoader(), () -> {
@@ -380,18 +362,6 @@ public final class PinnedServices {
     }
 
     private record LoadedService(JarVersion jar, Optional<JarRules> rules, StateMachine machine) {}
-
-    private record JarMachine(StateMachine machine, ClassLoader loader) implements StateMachine {
-        @Override
-        public Bytes apply(Operation operation, State state) {
-            return JarCode.run(loader, () -> machine.apply(operation, state));
-        }
-
-        @Override
-        public Bytes query(Operation operation, StateView state) {
-            return JarCode.run(loader, () -> machine.query(operation, state));
-        }
-    }
 
     /** Fails every call. The state does not record whether a proposal or a repair has retired the service. */
     private final class RetiredMachine implements StateMachine {

@@ -6,8 +6,8 @@ import io.pbft.protocol.ledger.FiredTimer;
 import io.pbft.protocol.service.BoundedEncoding;
 import io.pbft.protocol.service.Format;
 import io.pbft.replica.Operation;
+import io.pbft.replica.limits.CallContext;
 import io.pbft.replica.limits.CallWork;
-import io.pbft.replica.limits.WorkMeter;
 import java.time.Instant;
 import java.util.List;
 import java.util.Optional;
@@ -18,7 +18,7 @@ public sealed class QueryContext implements StateView permits Transaction {
     private final StateView state;
 
     /** A layer inside the jar may compress or split a value, so the size limits apply only without one. */
-    private final boolean isBounded = WorkMeter.isCalledByReplica();
+    private final boolean isBounded = CallContext.current().isCalledByReplica();
 
     QueryContext(Operation operation, StateView state) {
         this.operation = operation;

@@ -7,17 +7,22 @@ import io.pbft.checkpoint.StateView;
 import io.pbft.crypto.Bytes;
 import io.pbft.protocol.service.Service;
 import io.pbft.replica.VersionedService;
-import io.pbft.replica.timer.TimerSchedule;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
+import org.jetbrains.annotations.ApiStatus;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The part of the state that belongs to one service. A named service sees the keys with its prefix. The unnamed service
+ * Internal. The part of the state that belongs to one service. A named service sees the keys with its prefix. The unnamed service
  * sees all keys except those of named services and layers, which start with 0xFF and sort after its own.
  */
-final class ServiceState implements State {
+@ApiStatus.Internal
+@SuppressWarnings("exports")
+public final class ServiceState implements State {
+    /** The route of the unnamed service's timers. It keeps the layers around that service from interpreting a payload. */
+    public static final Bytes UNNAMED_ROUTE = Bytes.wrap(new byte[] {Service.NAMED, 0});
+
     /** The key prefix reserved for named services and layers. */
     private static final Bytes RESERVED_PREFIX = Bytes.wrap(new byte[] {Service.NAMED});
 
@@ -46,7 +51,7 @@ final class ServiceState implements State {
         return new ServiceState(state, null, prefix, RESERVED_PREFIX, versioned);
     }
 
-    static ServiceState ofService(State state, Bytes prefix, boolean versioned) {
+    public static ServiceState ofService(State state, Bytes prefix, boolean versioned) {
         return new ServiceState(state, state, prefix, RESERVED_PREFIX, versioned);
     }
 
@@ -122,7 +127,7 @@ final class ServiceState implements State {
         boolean isUnnamed = prefix.isEmpty() && hiddenPrefix.equals(RESERVED_PREFIX);
         return writable == null
                 ? ServiceTimers.UNAVAILABLE
-                : writable.timers().within(isUnnamed ? TimerSchedule.UNNAMED : prefix);
+                : writable.timers().within(isUnnamed ? UNNAMED_ROUTE : prefix);
     }
 
     private State requireWritable(Bytes key) {

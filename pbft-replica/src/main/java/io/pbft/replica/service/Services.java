@@ -10,7 +10,6 @@ import io.pbft.protocol.service.Service;
 import io.pbft.replica.Operation;
 import io.pbft.replica.StateMachine;
 import io.pbft.replica.VersionedService;
-import io.pbft.replica.timer.TimerSchedule;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
@@ -37,9 +36,9 @@ public final class Services implements StateMachine {
     private final StateMachine unnamed;
     private final Map<Bytes, StateMachine> named;
     private final boolean unnamedIsVersioned;
-    private final @Nullable PinnedServices pinned;
+    private final JarHost.@Nullable ActiveJars pinned;
 
-    private Services(StateMachine unnamed, Map<Bytes, StateMachine> named, @Nullable PinnedServices pinned) {
+    private Services(StateMachine unnamed, Map<Bytes, StateMachine> named, JarHost.@Nullable ActiveJars pinned) {
         this.pinned = pinned;
         this.unnamed = unnamed;
         this.named = named;
@@ -68,15 +67,25 @@ public final class Services implements StateMachine {
     /**
      * Returns a copy that also runs the pinned jars that the cluster activates. Such a jar replaces a service of the same name
      * from {@link #with}. Call this method once for each replica, and do not put the result inside a {@link
-     * io.pbft.replica.Releases} or a named service.
+     * io.pbft.replica.Releases} or a named service. Any other wrapper must be a {@link Layer}.
      *
      * <p>From feature level 4 on, the result also executes a {@link Bundle} whose operations are all for pinned jars.
      */
     public Services withJars(JarStore store) {
-        return new Services(unnamed, named, new PinnedServices(store));
+        return new Services(unnamed, named, JarHost.get().newActiveJars(store));
     }
 
-    @Override
+    /** Internal. Returns the services below the layers of a state machine. */
+    @ApiStatus.Internal
+    @SuppressWarnings("exports")
+    public static Optional<Services> find(StateMachine machine) {
+        if (machine instanceof Layer layer) {
+            return find(layer.inner());
+        }
+        return machine instanceof Services services ? Optional.of(services) : Optional.empty();
+    }
+
+    /** Internal. Returns the services other than pinned jars, with "" for the unnamed one. */
     @ApiStatus.Internal
     @SuppressWarnings("exports")
     public List<String> classPathServiceNames() {
@@ -85,8 +94,9 @@ public final class Services implements StateMachine {
         return Stream.concat(Stream.of(""), names).toList();
     }
 
-    @Override
-    public Optional<PinnedServices> pinnedServices() {
+    @ApiStatus.Internal
+    @SuppressWarnings("exports")
+    public Optional<JarHost.ActiveJars> activeJars() {
         return Optional.ofNullable(pinned);
     }
 
@@ -122,9 +132,9 @@ public final class Services implements StateMachine {
 
     @Override
     public Bytes apply(Operation operation, State state) {
-        if (operation.client() == FiredTimer.CLIENT && operation.payloadView().startsWith(TimerSchedule.UNNAMED)) {
+        if (operation.client() == FiredTimer.CLIENT && operation.payloadView().startsWith(ServiceState.UNNAMED_ROUTE)) {
             return unnamed.apply(
-                    stripPrefix(TimerSchedule.UNNAMED, operation),
+                    stripPrefix(ServiceState.UNNAMED_ROUTE, operation),
                     ServiceState.ofService(state, Bytes.EMPTY, unnamedIsVersioned));
         }
         if (isBundleForJars(operation.payloadView())) {

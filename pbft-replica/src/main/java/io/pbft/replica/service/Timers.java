@@ -11,12 +11,10 @@ import io.pbft.protocol.service.Timer.Standing;
 import io.pbft.replica.Operation;
 import io.pbft.replica.StateMachine;
 import io.pbft.replica.VersionedService;
+import io.pbft.replica.limits.CallContext;
 import io.pbft.replica.limits.FailureText;
-import io.pbft.replica.limits.ServiceCallTracker;
 import io.pbft.replica.timer.TimerTable;
 import java.util.List;
-import java.util.Optional;
-import org.jetbrains.annotations.ApiStatus;
 
 /**
  * A layer that lets clients schedule operations with a {@link Timer}. Other operations pass through unchanged.
@@ -32,7 +30,7 @@ import org.jetbrains.annotations.ApiStatus;
  * <p>Place this layer around {@link Services} or inside a named service. Its keys start with the bytes 0xFF 0xFF, which
  * the wrapped service cannot use.
  */
-public final class Timers implements StateMachine {
+public final class Timers implements Layer {
     /** The maximum number of timers that fire before one operation. */
     private static final int FIRED_PER_OPERATION_MAX = 8;
 
@@ -91,7 +89,7 @@ public final class Timers implements StateMachine {
                     Operation scheduled =
                             alarm.withPayload(timer.content()).withClient(owner).withRights(timer.rights());
                     return state.sizeLimit()
-                            .enforce(() -> ServiceCallTracker.ofThisThread()
+                            .enforce(() -> CallContext.current()
                                     .runNested(alarm, scheduled, true, () -> dispatchOperation(scheduled, state)));
                 }
                 return Bytes.EMPTY;
@@ -124,15 +122,8 @@ public final class Timers implements StateMachine {
     }
 
     @Override
-    @ApiStatus.Internal
-    @SuppressWarnings("exports")
-    public List<String> classPathServiceNames() {
-        return inner.classPathServiceNames();
-    }
-
-    @Override
-    public Optional<PinnedServices> pinnedServices() {
-        return inner.pinnedServices();
+    public StateMachine inner() {
+        return inner;
     }
 
     @Override
@@ -156,9 +147,10 @@ public final class Timers implements StateMachine {
                 .withResultBytesMax(Limits.RESULT_BYTES_MAX);
         try {
             // An error that escaped would restore the timer, which would then fail every later operation.
-            JarCode.runNested(() -> state.sizeLimit()
-                    .enforce(() -> ServiceCallTracker.ofThisThread()
-                            .runNested(now, scheduled, true, () -> dispatchOperation(scheduled, attempt))));
+            CallContext.current()
+                    .runSeparately(() -> state.sizeLimit()
+                            .enforce(() -> CallContext.current()
+                                    .runNested(now, scheduled, true, () -> dispatchOperation(scheduled, attempt))));
         } catch (Exception e) {
             attempt.rollBack();
             new TimerTable(state).recordFailure(due, FailureText.describe(e));

@@ -45,7 +45,7 @@ import org.jspecify.annotations.Nullable;
  * another exception.
  */
 public abstract class TypedService implements ServiceProvider {
-    final Migrations migrations = new Migrations();
+    final Migrations migrations = new Migrations(this);
     final Set<String> retiredTimers = new TreeSet<>();
     private final String name;
     private final Map<Class<?>, TypedDispatcher.Handler> handlers = new LinkedHashMap<>();

@@ -3,8 +3,7 @@ package io.pbft.replica.table;
 import io.pbft.protocol.check.MachineErrors;
 import io.pbft.protocol.service.Rejection;
 import io.pbft.protocol.service.rules.JarBehavior;
-import io.pbft.replica.limits.LimitExceededException;
-import io.pbft.replica.limits.WorkMeter;
+import io.pbft.replica.limits.CallContext;
 import java.util.Optional;
 import java.util.function.Supplier;
 
@@ -24,19 +23,20 @@ record Attempt<T>(Optional<T> value, String failure) {
 
     private static <T> Attempt<T> run(Supplier<Optional<T>> code, boolean isIsolated) {
         try {
-            return WorkMeter.runPart(
-                    () -> {
-                        try {
-                            return new Attempt<T>(code.get(), "");
-                        } catch (Exception e) {
-                            return new Attempt<T>(Optional.empty(), describe(e));
-                        }
-                    },
-                    isIsolated);
+            return CallContext.current()
+                    .runRow(
+                            () -> {
+                                try {
+                                    return new Attempt<T>(code.get(), "");
+                                } catch (Exception e) {
+                                    return new Attempt<T>(Optional.empty(), describe(e));
+                                }
+                            },
+                            isIsolated,
+                            new Attempt<T>(Optional.empty(), EXCEEDED));
         } catch (Throwable e) {
             MachineErrors.rethrow(e);
-            boolean exceeded = e instanceof LimitExceededException;
-            return new Attempt<>(Optional.empty(), exceeded ? EXCEEDED : "the service's code threw an Error");
+            return new Attempt<>(Optional.empty(), "the service's code threw an Error");
         }
     }
 

@@ -5,7 +5,7 @@ import io.pbft.checkpoint.StateView;
 import io.pbft.checkpoint.StateView.Entry;
 import io.pbft.crypto.Bytes;
 import io.pbft.protocol.service.rules.JarBehavior;
-import io.pbft.replica.limits.WorkMeter;
+import io.pbft.replica.limits.CallContext;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
@@ -138,9 +138,11 @@ final class BuildStep<V> {
 
     private List<Visit> visitAll(List<Entry> rows) {
         List<Visit> visits = new ArrayList<>();
-        long stepsMax = WorkMeter.agreedSteps() + STEPS_MAX;
+        long stepsMax = CallContext.current().agreedSteps() + STEPS_MAX;
         long bytes = 0;
-        while (visits.size() < rows.size() && bytes < BYTES_MAX && WorkMeter.agreedSteps() < stepsMax) {
+        while (visits.size() < rows.size()
+                && bytes < BYTES_MAX
+                && CallContext.current().agreedSteps() < stepsMax) {
             Visit visit = visit(rows.get(visits.size()));
             visits.add(visit);
             bytes += visit.value.size() + visit.failure.length();

@@ -45,7 +45,7 @@ import org.objectweb.asm.tree.VarInsnNode;
  * creates an object, or a call may have several targets, it covers the whole class. The digest is empty if the function
  * is not written in exactly one call of {@link Index#of}, captures values or uses reflection.
  */
-final class IndexDigest {
+public final class IndexDigest {
     private static final int METHODS_MAX = 2_000;
     private static final Pattern SUPPLIED = Pattern.compile(
             "(java|io/pbft/(checkpoint|crypto|protocol|replica)|com/fasterxml/jackson|org/slf4j)/.*|\\[.*");
@@ -72,8 +72,7 @@ final class IndexDigest {
         this.loader = loader;
     }
 
-    static Bytes of(Index<?> index, Class<?> rowType, int rowVersion) {
-        Class<?> function = index.keyOf.getClass();
+    public static Bytes of(String index, Class<?> function, Class<?> keyType, Class<?> rowType, int rowVersion) {
         if (!function.isHidden()
                 || function.getClassLoader() == null
                 || function.getDeclaredConstructors()[0].getParameterCount() > 0) {
@@ -82,13 +81,13 @@ final class IndexDigest {
         try {
             IndexDigest digest = new IndexDigest(function.getClassLoader());
             ClassNode host = digest.load(Type.getInternalName(function.getNestHost()));
-            digest.addDeclarations(host, index.name, rowType);
-            orEmpty(host.nestMembers).forEach(name -> digest.addDeclarations(digest.load(name), index.name, rowType));
+            digest.addDeclarations(host, index, rowType);
+            orEmpty(host.nestMembers).forEach(name -> digest.addDeclarations(digest.load(name), index, rowType));
             if (digest.methods.size() != 1) {
                 return Bytes.EMPTY;
             }
             digest.addDataTypes(Type.getDescriptor(rowType));
-            digest.addKeyType(index.keyClass);
+            digest.addKeyType(keyType);
             return Bytes.utf8(rowVersion + ":" + digest.hash());
         } catch (RuntimeException unsupported) {
             return Bytes.EMPTY;

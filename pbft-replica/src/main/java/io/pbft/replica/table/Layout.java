@@ -6,7 +6,7 @@ import io.pbft.crypto.Bytes;
 import io.pbft.protocol.membership.ServiceCondition;
 import io.pbft.protocol.service.Rejection;
 import io.pbft.protocol.service.rules.JarBehavior;
-import io.pbft.replica.limits.WorkMeter;
+import io.pbft.replica.limits.CallContext;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
@@ -164,7 +164,8 @@ final class Layout {
 
     /** Returns whether a migration is running whose activation will continue the changes of tables in the background. */
     static boolean isMigrating() {
-        return JarBehavior.BACKGROUND_TABLE_CHANGES.applies() && WorkMeter.isMigration();
+        return JarBehavior.BACKGROUND_TABLE_CHANGES.applies()
+                && CallContext.current().isMigration();
     }
 
     boolean isVerified(StateView view) {

@@ -6,7 +6,7 @@ import io.pbft.crypto.Bytes;
 import io.pbft.protocol.service.Page;
 import io.pbft.protocol.service.rules.FormatMeter;
 import io.pbft.protocol.service.rules.JarBehavior;
-import io.pbft.replica.limits.WorkMeter;
+import io.pbft.replica.limits.CallContext;
 import java.util.ArrayList;
 import java.util.Base64;
 import java.util.List;
@@ -138,9 +138,9 @@ public final class Range<V> {
             if (bytes > bytesMax && !position.equals(first)) {
                 return pageUntil(position, rows);
             }
-            long before = WorkMeter.dataSteps();
+            long before = CallContext.current().dataSteps();
             V row = table.decode(stored.key(), value);
-            steps += WorkMeter.dataSteps() - before;
+            steps += CallContext.current().dataSteps() - before;
             Optional<Bytes> current = index == null ? Optional.empty() : table.entry(index, stored.key(), row);
             if (index != null && !current.equals(Optional.of(entry.key()))) {
                 requireHarmless(view, index, current);

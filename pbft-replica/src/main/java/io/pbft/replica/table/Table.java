@@ -10,6 +10,7 @@ import io.pbft.protocol.service.Format;
 import io.pbft.protocol.service.Rejection;
 import io.pbft.protocol.service.TypeSchema;
 import io.pbft.protocol.service.rules.JarBehavior;
+import io.pbft.replica.limits.CallContext;
 import java.util.ArrayList;
 import java.util.Collection;
 import java.util.List;
@@ -294,8 +295,10 @@ public final class Table<K, V> {
     }
 
     Bytes digest(Index<?> index) {
-        Bytes code =
-                digests.computeIfAbsent(index.name, name -> IndexDigest.of(index, format.type(), format.version()));
+        Bytes code = digests.computeIfAbsent(
+                index.name,
+                name -> CallContext.current()
+                        .indexDigest(name, index.keyOf.getClass(), index.keyClass, format.type(), format.version()));
         // The same bytecode can compute different keys in the fixed environment.
         return code.isEmpty() || !JarBehavior.FIXED_ENVIRONMENT.applies() ? code : code.concat(Bytes.utf8(":fixed"));
     }

@@ -7,9 +7,8 @@ import io.pbft.crypto.Bytes;
 import io.pbft.protocol.service.Format;
 import io.pbft.protocol.service.TypeSchema;
 import io.pbft.protocol.service.rules.JarBehavior;
-import io.pbft.replica.limits.MeteredState;
-import io.pbft.replica.limits.WorkBudget;
-import io.pbft.replica.limits.WorkMeter;
+import io.pbft.replica.limits.CallContext;
+import io.pbft.replica.limits.CallWork;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.Deque;
@@ -91,13 +90,12 @@ public final class TableChanges {
         Objects.requireNonNull(tables.get(table)).check(row);
     }
 
-    /** Returns the metered state for a migration. A row that bypasses its table starts a build of that table's indexes. */
-    public State forMigration(State own) {
+    public static void beginMigration() {
         ANNOUNCED_ROW.remove();
-        return MeteredState.of(own, key -> onMigrationPut(own, key), key -> onMigrationDelete(own, key));
     }
 
-    private void onMigrationPut(State own, Bytes key) {
+    /** Follows each put of a migration. A row that bypasses its table starts a build of that table's indexes. */
+    public void onMigrationPut(State own, Bytes key) {
         boolean isAnnounced = key.equals(ANNOUNCED_ROW.get());
         if (isAnnounced) {
             ANNOUNCED_ROW.remove();
@@ -111,7 +109,7 @@ public final class TableChanges {
         }
     }
 
-    private void onMigrationDelete(State own, Bytes key) {
+    public void onMigrationDelete(State own, Bytes key) {
         for (Table<?, ?> table : tables.values()) {
             for (Index<?> index : table.indexes) {
                 if (isBypassed(index) && key.startsWith(table.layout.entriesOf(index.name))) {
@@ -143,9 +141,10 @@ public final class TableChanges {
         Deque<String> waiting = new ArrayDeque<>(unfinished(state));
         boolean hasLarge = waiting.removeIf(table -> !isSmall(state, table));
         // From feature level 6 on, only the accesses to the state and a row that exceeds its limit add to this count.
-        long stepsMax = WorkMeter.agreedSteps() + WorkMeter.operationStepsMax();
+        long stepsMax =
+                CallContext.current().agreedSteps() + CallContext.current().operationStepsMax();
         int left = ACTIVATION_STEPS_MAX;
-        while (left > 0 && !waiting.isEmpty() && WorkMeter.agreedSteps() < stepsMax) {
+        while (left > 0 && !waiting.isEmpty() && CallContext.current().agreedSteps() < stepsMax) {
             String table = waiting.remove();
             if (!step(state, table)) {
                 waiting.add(table);
@@ -258,10 +257,14 @@ public final class TableChanges {
 
     /** Runs the steps for the backlog, within the timer's limits on accesses and bytes. Returns whether the pass has ended. */
     private boolean catchUp(State state, String table) {
-        long limit = WorkMeter.operationStepsMax();
-        long accessStepsMax = Math.min(WorkBudget.STEPS, 4 * limit);
+        long limit = CallContext.current().operationStepsMax();
+        long accessStepsMax = Math.min(CallWork.BATCH_STEPS, 4 * limit);
         long left = Math.min(EXTRA_STEPS_MAX, 2 * limit / BuildStep.BYTES_MAX);
-        for (; left > 0 && WorkMeter.agreedSteps() < accessStepsMax && new Backlog(state, table).takeStep(); left--) {
+        for (;
+                left > 0
+                        && CallContext.current().agreedSteps() < accessStepsMax
+                        && new Backlog(state, table).takeStep();
+                left--) {
             if (step(state, table)) {
                 return true;
             }

@@ -80,7 +80,7 @@ public final class DueTimers {
             Operation call = context.withClient(FiredTimer.CLIENT).nested(-1 - index);
             Function<Bytes, Input.Result> deliver = payload -> transactions.run(index, timer, state -> {
                 long repeatMillis = call.timeMillis() + ServiceTimers.REPEAT_MILLIS_MIN;
-                StateWithTimers own = new StateWithTimers(state, repeatMillis, TimerTable.ownerOf(timer), () -> {});
+                StateWithTimers own = new StateWithTimers(state, repeatMillis, timer.owner(), () -> {});
                 own.timers().remove(timer);
                 // The limits do not apply, because a client could otherwise prevent an expiry by filling its quota.
                 return state.sizeLimit()
@@ -122,7 +122,7 @@ public final class DueTimers {
     /** The failure of an alarm is that of one client's timer, so the alarm must continue with the next one. */
     private static boolean isFailureRecordedByLayer(
             ScheduledTimer timer, Input.Result failure, Function<Bytes, Input.Result> deliver) {
-        return TimerTable.isAlarm(timer)
+        return timer.isAlarm()
                 && deliver.apply(TimerTable.ALARM_FAILED.concat(failure.content()))
                                 .outcome()
                         == Outcome.EXECUTED;

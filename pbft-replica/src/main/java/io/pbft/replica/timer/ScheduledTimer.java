@@ -1,6 +1,7 @@
 package io.pbft.replica.timer;
 
 import io.pbft.crypto.Bytes;
+import io.pbft.protocol.Administrators;
 import io.pbft.protocol.Limits;
 import io.pbft.protocol.service.Service;
 import io.pbft.protocol.wire.WireReader;
@@ -72,5 +73,19 @@ public record ScheduledTimer(
                 in.remaining() == 0
                         ? Optional.empty()
                         : Optional.of(new Failure(in.i64("round"), in.bytes("text", Limits.VALUE_BYTES_MAX))));
+    }
+
+    boolean isAlarm() {
+        return route.slice(Math.max(0, route.size() - TimerTable.ALARM_ROUTE.size()), route.size())
+                .equals(TimerTable.ALARM_ROUTE);
+    }
+
+    /** Returns the client on whose behalf this timer runs. An alarm has no payer, but its payload ends with that client's ID. */
+    int owner() {
+        if (!isAlarm()) {
+            return payer;
+        }
+        String text = content.toUtf8();
+        return Math.min(Integer.parseInt(text.substring(text.lastIndexOf(' ') + 1)), Administrators.LAST_ID);
     }
 }

@@ -72,8 +72,7 @@ public final class TimerAdministration {
                 ScheduledTimer timer = ScheduledTimer.decode(entry.value());
                 TimerInfo info = new TimerInfo(
                         timer.service(), TimerInfo.SERVICE_CLIENT, timer.name(), timer.failed(), timer.timeMillis());
-                return (TimerTable.isAlarm(timer) && !timer.failed())
-                        || addToPage.test(new StoredTimer(entry.key(), info));
+                return (timer.isAlarm() && !timer.failed()) || addToPage.test(new StoredTimer(entry.key(), info));
             });
         }
         return new AdminResult.TimerPage(page, next.orElse(Bytes.EMPTY));

@@ -9,6 +9,7 @@ import io.pbft.protocol.service.BoundedEncoding;
 import io.pbft.protocol.service.Service;
 import io.pbft.protocol.service.Timer;
 import io.pbft.protocol.wire.WireWriter;
+import io.pbft.replica.service.ServiceState;
 import io.pbft.replica.timer.ScheduledTimer.Failure;
 import java.util.ArrayList;
 import java.util.List;
@@ -41,9 +42,6 @@ public record TimerSchedule(
     private static final Bytes FF = Bytes.wrap(new byte[] {Service.NAMED});
 
     public static final Bytes KEY_PREFIX = TimerTable.KEY_PREFIX.concat(FF).concat(Bytes.utf8("pbft.timers/"));
-
-    /** The route of the unnamed service. It keeps the layers around that service from interpreting a payload. */
-    public static final Bytes UNNAMED = Bytes.wrap(new byte[] {Service.NAMED, 0});
 
     static final Bytes BY_NAME_PREFIX = KEY_PREFIX.concat(Bytes.utf8("n"));
     private static final Bytes BY_TIME_PREFIX = KEY_PREFIX.concat(Bytes.utf8("d"));
@@ -118,7 +116,7 @@ public record TimerSchedule(
     @Override
     public Timer.Standing status(String name) {
         return find(name)
-                .filter(timer -> hasAlarms || !TimerTable.isAlarm(timer))
+                .filter(timer -> hasAlarms || !timer.isAlarm())
                 .map(timer -> TimerTable.status(
                         timer.failed(),
                         timer.timeMillis(),
@@ -183,11 +181,12 @@ public record TimerSchedule(
         return out.toBytes();
     }
 
-    /** Omits {@link #UNNAMED}, so that a service keeps its timers if it later shares the cluster with named services. */
+    /** Omits the unnamed route, so that a service keeps its timers if it later shares the cluster with named services. */
     static WireWriter keyOf(Bytes prefix, Bytes route) {
         WireWriter out = new WireWriter();
         out.raw(prefix);
-        out.bytes(route.startsWith(UNNAMED) ? route.slice(UNNAMED.size(), route.size()) : route);
+        Bytes unnamed = ServiceState.UNNAMED_ROUTE;
+        out.bytes(route.startsWith(unnamed) ? route.slice(unnamed.size(), route.size()) : route);
         return out;
     }
 }

@@ -5,7 +5,6 @@ import io.pbft.checkpoint.SizeLimit;
 import io.pbft.checkpoint.State;
 import io.pbft.checkpoint.StateView;
 import io.pbft.crypto.Bytes;
-import io.pbft.protocol.Administrators;
 import io.pbft.protocol.Limits;
 import io.pbft.protocol.Rights;
 import io.pbft.protocol.service.Service;
@@ -23,7 +22,7 @@ import java.util.OptionalInt;
 
 /**
  * Stores the timers that clients set through a timer layer. From feature level 4 on, each table has an <i>alarm</i>, which is a
- * timer of the {@link TimerSchedule} with the table's earliest deadline. Each call of the alarm fires one timer. Not thread-safe.
+ * timer of the host's schedule with the table's earliest deadline. Each call of the alarm fires one timer. Not thread-safe.
  *
  * <pre>
  * OWN 'n' client name          -> the due time, and the operation or its error
@@ -35,7 +34,7 @@ public final class TimerTable {
     /** The prefix of all entries. It cannot collide with a named service, because no name is 255 bytes long. */
     public static final Bytes KEY_PREFIX = Bytes.wrap(new byte[] {Service.NAMED, Service.NAMED});
 
-    static final Bytes BY_NAME_PREFIX = KEY_PREFIX.concat(Bytes.utf8("n"));
+    public static final Bytes BY_NAME_PREFIX = KEY_PREFIX.concat(Bytes.utf8("n"));
     private static final Bytes BY_DUE_TIME_PREFIX = KEY_PREFIX.concat(Bytes.utf8("d"));
 
     private static final Bytes EMITTED_BYTES_KEY = KEY_PREFIX.concat(Bytes.utf8("e"));
@@ -52,7 +51,7 @@ public final class TimerTable {
 
     /** An entry of the index by due time. */
     public record DueTimer(long timeMillis, int client, String name) {
-        Bytes key() {
+        public Bytes key() {
             WireWriter out = new WireWriter();
             out.raw(BY_DUE_TIME_PREFIX);
             out.i64(timeMillis);
@@ -83,7 +82,7 @@ public final class TimerTable {
             return out.toBytes();
         }
 
-        static Entry decode(Bytes bytes) {
+        public static Entry decode(Bytes bytes) {
             WireReader in = new WireReader(bytes);
             boolean failed = in.bool("failed");
             long timeMillis = in.i64("timeMillis");
@@ -111,7 +110,7 @@ public final class TimerTable {
         return status(entry.failed(), entry.timeMillis(), entry.content());
     }
 
-    static Standing status(boolean failed, long timeMillis, Bytes content) {
+    public static Standing status(boolean failed, long timeMillis, Bytes content) {
         return failed
                 ? new Standing(Timer.Phase.FAILED, timeMillis, content.toUtf8())
                 : new Standing(Timer.Phase.WAITING, timeMillis, "");
@@ -140,21 +139,6 @@ public final class TimerTable {
         return client >= 0 && client < Limits.CLIENTS_MAX ? OptionalInt.of(client) : OptionalInt.empty();
     }
 
-    static boolean isAlarm(ScheduledTimer timer) {
-        Bytes route = timer.route();
-        return route.slice(Math.max(0, route.size() - ALARM_ROUTE.size()), route.size())
-                .equals(ALARM_ROUTE);
-    }
-
-    /** Returns the client on whose behalf a timer runs. An alarm has no payer, but its payload ends with that client's ID. */
-    static int ownerOf(ScheduledTimer timer) {
-        if (!isAlarm(timer)) {
-            return timer.payer();
-        }
-        String text = timer.content().toUtf8();
-        return Math.min(Integer.parseInt(text.substring(text.lastIndexOf(' ') + 1)), Administrators.LAST_ID);
-    }
-
     public boolean hasWaitingAlarm() {
         return state.timers().within(ALARM_ROUTE).status(ALARM_NAME).phase() == Timer.Phase.WAITING;
     }
@@ -177,7 +161,7 @@ public final class TimerTable {
         });
     }
 
-    static Bytes key(int client, String name) {
+    public static Bytes key(int client, String name) {
         WireWriter out = new WireWriter();
         out.raw(BY_NAME_PREFIX);
         out.u32(client);

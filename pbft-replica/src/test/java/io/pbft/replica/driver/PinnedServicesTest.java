@@ -39,6 +39,7 @@ import io.pbft.replica.service.Bundles;
 import io.pbft.replica.service.JarStore;
 import io.pbft.replica.service.MissingJarError;
 import io.pbft.replica.service.PinnedJar;
+import io.pbft.replica.service.PinnedServices;
 import io.pbft.replica.service.ServiceProvider;
 import io.pbft.replica.service.Services;
 import io.pbft.replica.service.Timers;
@@ -236,7 +237,7 @@ class PinnedServicesTest {
         PinnedJar late = PinnedJar.of("late", 1, () -> {
             throw new IllegalStateException("no licence");
         });
-        var services = machine.pinnedServices().orElseThrow();
+        var services = PinnedServices.of(machine).orElseThrow();
         services.preload(List.of(first.version(), late.version()), Map.of());
         jars.add(late);
         services.preload(List.of(first.version(), late.version()), Map.of());
@@ -251,7 +252,7 @@ class PinnedServicesTest {
         jars.add(PinnedJar.of(first.version().service(), 1, () -> {
             throw new IllegalStateException("start " + starts.incrementAndGet() + " has failed");
         }));
-        var services = machine.pinnedServices().orElseThrow();
+        var services = PinnedServices.of(machine).orElseThrow();
         IntStream.range(0, 100).forEach(i -> services.preload(List.of(first.version()), Map.of()));
         assertThat(services.availableJars(List.of(first.version()))).doesNotContain(first.version());
 
@@ -520,9 +521,7 @@ class PinnedServicesTest {
     void activeJarIsAvailableIfItsFileIsOverwrittenBeforeItIsLoaded(@TempDir Path temp) throws IOException {
         Path file = writeJar(temp.resolve("log.jar"), 1, "cafebabe0000003d");
         List<JarVersion> active = List.of(PinnedJar.read(file).version());
-        var services = Services.of(new KvStateMachine())
-                .withJars(JarStore.of(file))
-                .pinnedServices()
+        var services = PinnedServices.of(Services.of(new KvStateMachine()).withJars(JarStore.of(file)))
                 .orElseThrow();
         Path kept = temp.resolve("kept");
         services.keepJarsIn(kept);

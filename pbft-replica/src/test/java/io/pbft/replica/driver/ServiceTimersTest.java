@@ -50,6 +50,7 @@ import io.pbft.replica.service.JarStore;
 import io.pbft.replica.service.MissingJarError;
 import io.pbft.replica.service.PinnedJar;
 import io.pbft.replica.service.ServiceProvider;
+import io.pbft.replica.service.ServiceState;
 import io.pbft.replica.service.Services;
 import io.pbft.replica.service.Timers;
 import io.pbft.replica.timer.FailedTimers;
@@ -542,7 +543,7 @@ class ServiceTimersTest {
         calls.clear();
         assertThat(run(2).timers()).hasSize(2);
         assertThat(calls).hasSize(2).allMatch(call -> Bundle.is(call.payload()));
-        assertThat(result(3, new Effect.OperationCall(1, TimerSchedule.UNNAMED.concat(Bytes.utf8("expire")))))
+        assertThat(result(3, new Effect.OperationCall(1, ServiceState.UNNAMED_ROUTE.concat(Bytes.utf8("expire")))))
                 .contains("no service of that name");
     }
 

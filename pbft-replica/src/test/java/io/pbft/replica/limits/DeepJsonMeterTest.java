@@ -28,7 +28,7 @@ class DeepJsonMeterTest {
         Bytes json = Bytes.utf8("{\"children\":[".repeat(70) + "],\"amount\":1e99}".repeat(70));
         return WorkMeter.run(JarRules.newest(WorkLimits.DEFAULT), () -> {
             assertThat(format.decode(json).children()).hasSize(1);
-            return WorkMeter.dataSteps();
+            return CallContext.current().dataSteps();
         });
     }
 

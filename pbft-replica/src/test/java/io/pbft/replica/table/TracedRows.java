@@ -2,7 +2,7 @@ package io.pbft.replica.table;
 
 import io.pbft.crypto.Bytes;
 import io.pbft.protocol.service.rules.FormatMeter;
-import io.pbft.replica.limits.WorkMeter;
+import io.pbft.replica.limits.CallContext;
 import java.math.BigDecimal;
 import java.math.BigInteger;
 import java.nio.charset.StandardCharsets;
@@ -131,7 +131,7 @@ final class TracedRows {
 
     /** Logs an event with the steps that precede it, and returns the value. */
     static <T> T log(String event, T value) {
-        LOG.append(event).append('@').append(WorkMeter.dataSteps()).append(' ');
+        LOG.append(event).append('@').append(CallContext.current().dataSteps()).append(' ');
         return value;
     }
 

@@ -46,7 +46,7 @@ final class JsonLimits {
 
         @Override
         public void run() {
-            FormatMeter.set(meter);
+            FormatMeter.bind(meter);
             super.run();
         }
     }

@@ -9,11 +9,11 @@ import io.pbft.protocol.service.WorkLimits;
 import io.pbft.replica.Operation;
 import io.pbft.replica.StateMachine;
 import io.pbft.replica.kv.KvStateMachine;
-import io.pbft.replica.limits.LimitedMachine;
 import io.pbft.replica.limits.MeteredState;
 import io.pbft.replica.limits.WorkMeter;
 import io.pbft.replica.schema.ServiceSchema;
 import io.pbft.replica.service.Activation;
+import io.pbft.replica.service.JarMachine;
 import io.pbft.replica.service.PinnedJar;
 import io.pbft.replica.service.ServiceProvider;
 import io.pbft.replica.service.Services;
@@ -82,8 +82,7 @@ final class JarSeries {
 
     /** Runs a provider without the mechanism that selects jars, so that the checks do not depend on that mechanism. */
     StateMachine referenceMachine(ServiceProvider provider) {
-        StateMachine machine =
-                Activation.withTableChanges(new LimitedMachine(provider.create(), rules), provider, rules);
+        StateMachine machine = new JarMachine(provider.create(), rules, provider, null);
         return Services.of(new KvStateMachine()).with(service(), machine);
     }
 

@@ -16,7 +16,7 @@ import io.pbft.replica.VersionedService;
 import io.pbft.replica.core.Effect;
 import io.pbft.replica.core.Input;
 import io.pbft.replica.core.ResultBudget;
-import io.pbft.replica.service.PinnedServices;
+import io.pbft.replica.service.Layer;
 import io.pbft.replica.service.ServiceProvider;
 import io.pbft.replica.timer.DueTimers;
 import io.pbft.replica.timer.FailedTimers;
@@ -172,7 +172,7 @@ final class UserApplication implements Application {
      * The state machine of one replica. It executes every operation twice on the same state: on a new instance with a
      * different locale and time zone, and on the replica's own instance.
      */
-    private final class DeterminismCheckingMachine implements StateMachine {
+    private final class DeterminismCheckingMachine implements Layer {
         private final String replicaName;
         private final boolean correct;
         private final StateMachine machine;
@@ -184,8 +184,8 @@ final class UserApplication implements Application {
         }
 
         @Override
-        public Optional<PinnedServices> pinnedServices() {
-            return machine.pinnedServices();
+        public StateMachine inner() {
+            return machine;
         }
 
         private int versionThatRan(Operation operation, Optional<Bytes> position) {

@@ -8,8 +8,8 @@ import io.pbft.replica.Operation;
 import io.pbft.replica.StateMachine;
 import io.pbft.replica.VersionedService;
 import io.pbft.replica.service.JarStore;
+import io.pbft.replica.service.Layer;
 import io.pbft.replica.service.PinnedJar;
-import io.pbft.replica.service.PinnedServices;
 import io.pbft.replica.service.ServiceProvider;
 import io.pbft.replica.service.Services;
 import java.util.List;
@@ -45,25 +45,24 @@ public record UnusedJarApplication(Application inner, boolean isActive) implemen
     @Override
     public StateMachine newMachine(String node, boolean correct) {
         StateMachine machine = inner.newMachine(node, correct);
-        return new WithJar(
-                machine, Services.of(machine).withJars(JarStore.of().add(JAR)).pinnedServices());
+        return new WithJar(machine, Services.of(machine).withJars(JarStore.of().add(JAR)));
     }
 
     /** Bypasses {@link Services} for calls, because it would hide the keys of the application's layers. */
-    private record WithJar(StateMachine inner, Optional<PinnedServices> pinnedServices) implements StateMachine {
+    private record WithJar(StateMachine application, StateMachine inner) implements Layer {
         @Override
         public Bytes apply(Operation operation, State state) {
-            return inner.apply(operation, state);
+            return application.apply(operation, state);
         }
 
         @Override
         public Bytes query(Operation operation, StateView state) {
-            return inner.query(operation, state);
+            return application.query(operation, state);
         }
 
         @Override
         public List<VersionedService> versionedServices() {
-            return inner.versionedServices();
+            return application.versionedServices();
         }
     }
 

@@ -2,6 +2,7 @@ package io.pbft.support.jar;
 
 import io.pbft.protocol.service.JarVersion;
 import io.pbft.replica.StateMachine;
+import io.pbft.replica.service.HostedJar;
 import io.pbft.replica.service.JarStore;
 import io.pbft.replica.service.PinnedJar;
 import io.pbft.replica.service.Services;
@@ -75,9 +76,9 @@ public record ServiceFiles(JarStore store, List<JarVersion> pinnedFiles, List<Pa
     }
 
     /** @throws CliException if the file is not a valid pinned jar */
-    public static PinnedJar readPinned(Path file) {
+    public static HostedJar readPinned(Path file) {
         try {
-            return PinnedJar.read(file);
+            return HostedJar.load(file);
         } catch (IOException e) {
             String reason = e instanceof FileSystemException ? Phrases.describeFileError(e) : e.getMessage();
             throw CliException.usage(

@@ -12,7 +12,7 @@ import io.pbft.replica.StateMachine;
 import io.pbft.replica.VersionedService;
 import io.pbft.replica.server.ReplicaFolder;
 import io.pbft.replica.server.files.DurableFile;
-import io.pbft.replica.service.PinnedServices;
+import io.pbft.replica.service.Layer;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
@@ -23,12 +23,12 @@ import java.util.function.Predicate;
 
 /**
  * A state machine together with the identity of the jars that it was loaded from. The replica records the jars in the
- * file {@code service-jars} and checks them at each start, before it replays its journal with their code.
+ * file {@code service-jars} and checks them at each start, before it replays its journal with their code. The server
+ * unwraps this record, so no call passes through it.
  *
  * @param changeAllowed whether the operator has confirmed that all replicas switch to these jars together
  */
-public record JarServices(StateMachine machine, List<ServiceBuild> builds, boolean changeAllowed)
-        implements StateMachine {
+public record JarServices(StateMachine machine, List<ServiceBuild> builds, boolean changeAllowed) implements Layer {
     public JarServices {
         builds = List.copyOf(builds);
     }
@@ -176,8 +176,8 @@ public record JarServices(StateMachine machine, List<ServiceBuild> builds, boole
     }
 
     @Override
-    public Optional<PinnedServices> pinnedServices() {
-        return machine.pinnedServices();
+    public StateMachine inner() {
+        return machine;
     }
 
     @Override

@@ -122,8 +122,8 @@ public final class EraServer implements AutoCloseable {
             Consumer<Link> onEnd = proof -> endEra(proof, eras, missedEras, next);
             EraListener listener = new EraListener(
                     context, recovered, eraStorage, network, outbox, jars, primaryHandover, this::monitoring, onEnd);
-            EraCore.StartParameters start =
-                    new EraCore.StartParameters(config, sealer(scheme, privateKey), stateMachine, disk, recovered);
+            EraCore.StartParameters start = new EraCore.StartParameters(
+                    config, sealer(scheme, privateKey), services.machine(), disk, recovered);
             this.core = new EraCore(context, start, network, outbox, replies, listener, this::monitoring);
             this.monitoring = new EraMonitoring(context, core.loop(), eraStorage, transport, configuration);
 

@@ -15,6 +15,8 @@ import io.pbft.replica.VersionedService;
 import io.pbft.replica.core.replicated.StoredSettings;
 import io.pbft.replica.server.config.JarServices;
 import io.pbft.replica.server.config.ServiceBuild;
+import io.pbft.replica.service.PinnedServices;
+import io.pbft.replica.service.Services;
 import io.pbft.replica.table.TableProgress;
 import io.pbft.replica.timer.FailedTimers;
 import io.pbft.replica.timer.TimerHold;
@@ -78,7 +80,7 @@ public final class ServiceReporter {
     public long refresh(
             StateStore store, List<JarVersion> pinned, Map<String, JarRules> rules, LongSupplier nanoClock) {
         long nanos = jarStarts.runIfDue(
-                nanoClock, () -> machine.pinnedServices().ifPresent(jars -> jars.preload(pinned, rules)));
+                nanoClock, () -> PinnedServices.of(machine).ifPresent(jars -> jars.preload(pinned, rules)));
         conditionReads.runIfDue(nanoClock, () -> readConditions(store, pinned));
         return nanos / 1_000_000;
     }
@@ -188,7 +190,7 @@ public final class ServiceReporter {
         releases.forEach(service -> active.put(service.name(), service));
         pinned.forEach(jar -> active.put(jar.service(), Entry.of(jar)));
         List<Entry> jars =
-                machine.pinnedServices().map(services -> services.availableJars(pinned)).orElse(List.of()).stream()
+                PinnedServices.of(machine).map(services -> services.availableJars(pinned)).orElse(List.of()).stream()
                         .filter(jar -> JarVersion.find(pinned, jar.service())
                                 .map(now -> now.equals(jar) || now.version() < jar.version())
                                 .orElse(true))
@@ -202,11 +204,11 @@ public final class ServiceReporter {
         return new ServiceReport(
                 List.copyOf(active.values()),
                 jars,
-                machine.pinnedServices().isPresent(),
+                PinnedServices.of(machine).isPresent(),
                 withoutLimits,
                 conditions,
                 rules,
-                machine.machine().classPathServiceNames(),
+                Services.find(machine).map(Services::classPathServiceNames).orElse(List.of()),
                 PLATFORM);
     }
 }

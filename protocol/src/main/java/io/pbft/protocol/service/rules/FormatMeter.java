@@ -26,9 +26,9 @@ public final class FormatMeter {
 
     private static final ThreadLocal<@Nullable Call> CURRENT = new ThreadLocal<>();
 
-    /** A running call of a pinned jar. */
+    /** The part of a thread's call context that formats need. The service API extends it with the rest. */
     public interface Call {
-        /** Returns the feature level of the jar's activation. */
+        /** Returns the feature level of the running jar's activation, or 0 outside a jar with limits. */
         int level();
 
         /** Adds steps, and throws an {@link Error} at the limit. */
@@ -37,13 +37,21 @@ public final class FormatMeter {
 
     private FormatMeter() {}
 
-    /** Sets this thread's call, or null unless its jar has {@link JarBehavior#METERED_DATA}. */
-    public static void set(@Nullable Call call) {
-        CURRENT.set(call);
+    /** Gives this thread its context, unless it has one. A running service therefore cannot replace it. */
+    public static void bind(@Nullable Call context) {
+        if (CURRENT.get() == null) {
+            CURRENT.set(context);
+        }
     }
 
-    public static @Nullable Call get() {
+    public static @Nullable Call context() {
         return CURRENT.get();
+    }
+
+    /** Returns this thread's context, or null unless it is running a jar that has {@link JarBehavior#METERED_DATA}. */
+    public static @Nullable Call get() {
+        Call call = CURRENT.get();
+        return call != null && JarBehavior.METERED_DATA.appliesAt(call.level()) ? call : null;
     }
 
     public static void charge(long steps) {

@@ -15,6 +15,7 @@ import io.pbft.replica.kv.KvStateMachine;
 import io.pbft.replica.limits.CallWork;
 import io.pbft.replica.service.JarStore;
 import io.pbft.replica.service.PinnedJar;
+import io.pbft.replica.service.PinnedServices;
 import io.pbft.replica.service.Services;
 import java.io.BufferedReader;
 import java.io.IOException;
@@ -58,7 +59,7 @@ public final class BankExecutor {
                     throw failure;
                 }));
         machine = Services.of(new KvStateMachine()).withJars(JarStore.of().add(jar));
-        machine.pinnedServices()
+        PinnedServices.of(machine)
                 .orElseThrow()
                 .use(List.of(jar.version()), Map.of(Bank.SERVICE, JarRules.newest(WorkLimits.DEFAULT)));
     }

@@ -1,0 +1,96 @@
+package io.pbft.replica.limits;
+
+import io.pbft.crypto.Bytes;
+import io.pbft.protocol.service.rules.FormatMeter;
+import io.pbft.replica.Operation;
+import java.util.ServiceLoader;
+import java.util.function.Supplier;
+
+/**
+ * Connects tables, formats and layers to the host that runs the current call. It is bound to the thread, because the signatures
+ * of a service have no parameter for it. {@code pbft-replica} supplies the implementation. The default methods apply without
+ * that module, and neither count nor limit anything.
+ */
+public interface CallContext extends FormatMeter.Call {
+    static CallContext current() {
+        if (FormatMeter.context() instanceof CallContext bound) {
+            return bound;
+        }
+        CallContext context = ServiceLoader.load(CallContext.class, CallContext.class.getClassLoader())
+                .findFirst()
+                .orElseGet(() -> new CallContext() {});
+        FormatMeter.bind(context);
+        return context;
+    }
+
+    @Override
+    default int level() {
+        return 0;
+    }
+
+    @Override
+    default void charge(long steps) {}
+
+    default CallWork work() {
+        return new CallWork();
+    }
+
+    /** Returns whether a limited call is running, and no method of its jar is on the stack. */
+    default boolean isCalledByReplica() {
+        return false;
+    }
+
+    /** Returns whether the call is a migration of a jar with limits. */
+    default boolean isMigration() {
+        return false;
+    }
+
+    default long operationStepsMax() {
+        return Long.MAX_VALUE;
+    }
+
+    /** Returns the steps of the call that are the same on every replica. */
+    default long agreedSteps() {
+        return 0;
+    }
+
+    /** Returns the steps of the call for data, which are 0 below feature level 5. */
+    default long dataSteps() {
+        return 0;
+    }
+
+    /** Returns the digest of an index function's bytecode, which is empty if a change of the code cannot be detected. */
+    default Bytes indexDigest(String index, Class<?> function, Class<?> keyType, Class<?> rowType, int rowVersion) {
+        return Bytes.EMPTY;
+    }
+
+    /**
+     * Runs the code for one row within the limit of one operation, and adds its steps to the call.
+     *
+     * @param isIsolated omits the row's steps from the call, so that they decide nothing
+     * @param ifExceeded the result if the code exceeds the limit
+     */
+    default <T> T runRow(Supplier<T> code, boolean isIsolated, T ifExceeded) {
+        return code.get();
+    }
+
+    /** Runs the parts of a bundle, whose steps add up. */
+    default <T> T runTogether(Supplier<T> code) {
+        return code.get();
+    }
+
+    /** Runs a timer with the current limits, but with its own counts, so that it cannot fail the enclosing operation. */
+    default <T> T runSeparately(Supplier<T> code) {
+        return code.get();
+    }
+
+    /** Runs the code of {@code part}, which a layer has derived from {@code enclosing}, and names it if it gets stuck. */
+    default <T> T runNested(Operation enclosing, Operation part, boolean isTimer, Supplier<T> code) {
+        return code.get();
+    }
+
+    /** Undoes the writes of a failed timer, which is free of charge. */
+    default void runRollback(Runnable code) {
+        code.run();
+    }
+}
