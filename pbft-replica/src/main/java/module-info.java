@@ -46,7 +46,7 @@ module io.pbft.replica {
             io.pbft.simulator,
             io.pbft.testing,
             io.pbft.zookeeper;
-    exports io.pbft.replica.environment to
+    exports io.pbft.replica.host.environment to
             io.pbft.audit,
             io.pbft.cli;
     exports io.pbft.replica.frontend to
@@ -75,10 +75,10 @@ module io.pbft.replica {
     exports io.pbft.replica.ledger.replay to
             io.pbft.audit,
             io.pbft.cli;
-    exports io.pbft.replica.legacy to
+    exports io.pbft.replica.host.legacy to
             io.pbft.audit,
             io.pbft.cli;
-    exports io.pbft.replica.limits to
+    exports io.pbft.replica.host.limits to
             io.pbft.audit,
             io.pbft.cli,
             io.pbft.etcd,
@@ -91,7 +91,7 @@ module io.pbft.replica {
     exports io.pbft.replica.recovery to
             io.pbft.cli,
             io.pbft.simulator;
-    exports io.pbft.replica.schema to
+    exports io.pbft.replica.host.schema to
             io.pbft.audit,
             io.pbft.cli,
             io.pbft.protocol,
@@ -121,7 +121,7 @@ module io.pbft.replica {
             io.pbft.cli;
     exports io.pbft.replica.text to
             io.pbft.cli;
-    exports io.pbft.replica.timer to
+    exports io.pbft.replica.host.timer to
             io.pbft.audit,
             io.pbft.cli,
             io.pbft.simulator,

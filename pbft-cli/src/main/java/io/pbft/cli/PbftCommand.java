@@ -14,7 +14,7 @@ import io.pbft.cli.support.LogSetup;
 import io.pbft.cli.support.ServerOutput;
 import io.pbft.cli.support.ShutdownSignal;
 import io.pbft.cli.support.Version;
-import io.pbft.replica.environment.JarEnvironment;
+import io.pbft.replica.host.environment.JarEnvironment;
 import io.pbft.support.Exit;
 import java.io.PrintWriter;
 import java.util.concurrent.Callable;

@@ -7,7 +7,7 @@ import io.pbft.protocol.ProtocolParameters;
 import io.pbft.protocol.membership.JarRules;
 import io.pbft.protocol.service.WorkLimits;
 import io.pbft.replica.StateMachine;
-import io.pbft.replica.service.JarMachine;
+import io.pbft.replica.host.JarMachine;
 import io.pbft.simulator.check.RunCheckers;
 import io.pbft.simulator.node.FixedRateClient;
 import io.pbft.simulator.node.ReplicaNode;

@@ -1,6 +1,6 @@
 package io.pbft.audit.determinism;
 
-import io.pbft.replica.environment.JarEnvironment;
+import io.pbft.replica.host.environment.JarEnvironment;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Objects;

@@ -1,7 +1,7 @@
 package io.pbft.audit.determinism;
 
-import io.pbft.replica.environment.Substitution;
-import io.pbft.replica.environment.Substitution.Topic;
+import io.pbft.replica.host.environment.Substitution;
+import io.pbft.replica.host.environment.Substitution.Topic;
 import java.util.List;
 import java.util.Optional;
 import java.util.function.Predicate;

@@ -1,9 +1,9 @@
 package io.pbft.audit.determinism;
 
 import io.pbft.protocol.membership.FeatureLevel;
-import io.pbft.replica.environment.JarEnvironment;
-import io.pbft.replica.limits.AgreedCode;
-import io.pbft.replica.service.HostedJar;
+import io.pbft.replica.host.HostedJar;
+import io.pbft.replica.host.environment.JarEnvironment;
+import io.pbft.replica.host.limits.AgreedCode;
 import io.pbft.replica.service.PinnedJar;
 import io.pbft.replica.service.ServiceProvider;
 import io.pbft.support.text.TerminalText;

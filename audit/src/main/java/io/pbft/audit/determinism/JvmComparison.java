@@ -3,7 +3,7 @@ package io.pbft.audit.determinism;
 import io.pbft.audit.determinism.Workload.Step;
 import io.pbft.checkpoint.io.Directories;
 import io.pbft.crypto.Bytes;
-import io.pbft.replica.environment.JarEnvironment;
+import io.pbft.replica.host.environment.JarEnvironment;
 import io.pbft.simulator.world.ValueText;
 import java.io.DataInputStream;
 import java.io.IOException;

@@ -1,6 +1,6 @@
 package io.pbft.audit.determinism;
 
-import io.pbft.replica.service.HostedJar;
+import io.pbft.replica.host.HostedJar;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.function.Predicate;

@@ -1,7 +1,7 @@
 package io.pbft.audit.determinism;
 
-import io.pbft.replica.environment.JarEnvironment;
-import io.pbft.replica.environment.Substitution;
+import io.pbft.replica.host.environment.JarEnvironment;
+import io.pbft.replica.host.environment.Substitution;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Objects;

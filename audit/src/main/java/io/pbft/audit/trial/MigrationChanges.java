@@ -9,7 +9,7 @@ import io.pbft.crypto.Digest;
 import io.pbft.protocol.service.Service;
 import io.pbft.replica.VersionedService;
 import io.pbft.replica.core.Input;
-import io.pbft.replica.schema.ServiceSchema;
+import io.pbft.replica.host.schema.ServiceSchema;
 import io.pbft.support.text.Json;
 import io.pbft.support.text.Literal;
 import java.util.ArrayList;

@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import com.fasterxml.jackson.annotation.JsonTypeInfo;
 import com.fasterxml.jackson.databind.ObjectMapper;
 import io.pbft.protocol.service.Query;
+import io.pbft.replica.host.HostedJar;
 import io.pbft.replica.service.PinnedJar;
 import io.pbft.replica.service.TypedService;
 import java.io.ByteArrayOutputStream;
@@ -143,7 +144,7 @@ class SubstitutionEffectsTest {
     @Test
     void callThroughTheJdksTypeSkipsAnOverrideOnlyBelowLevel7() {
         TypedService released =
-                (TypedService) PinnedJar.ofClass("effects", 1, Effects.class).newProvider(6);
+                (TypedService) ((HostedJar) PinnedJar.ofClass("effects", 1, Effects.class)).newProvider(6);
         assertThat(state.call(new Effects(), new CallOverrides())).isEqualTo("override");
         assertThat(state.call(service, new CallOverrides())).isEqualTo("override");
         assertThat(state.call(released, new CallOverrides())).isEqualTo("[]");

@@ -2,7 +2,7 @@ package io.pbft.cli.backup;
 
 import io.pbft.checkpoint.State;
 import io.pbft.checkpoint.tree.StateEntry;
-import io.pbft.replica.timer.TimerAdministration;
+import io.pbft.replica.host.timer.TimerAdministration;
 import io.pbft.replica.timer.TimerTable;
 import java.util.List;
 import java.util.Set;

@@ -23,7 +23,7 @@ import io.pbft.protocol.membership.ParameterValues;
 import io.pbft.protocol.membership.RecoveryPolicy;
 import io.pbft.protocol.service.WorkLimits;
 import io.pbft.protocol.wire.Addresses;
-import io.pbft.replica.limits.WorkBudget;
+import io.pbft.replica.host.limits.WorkBudget;
 import io.pbft.support.text.Phrases;
 import java.time.Instant;
 import java.time.temporal.ChronoUnit;

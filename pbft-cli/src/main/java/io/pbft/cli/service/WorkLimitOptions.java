@@ -3,7 +3,7 @@ package io.pbft.cli.service;
 import io.pbft.protocol.membership.Feature;
 import io.pbft.protocol.membership.FeatureLevel;
 import io.pbft.protocol.service.WorkLimits;
-import io.pbft.replica.service.HostedJar;
+import io.pbft.replica.host.HostedJar;
 import io.pbft.support.CliException;
 import java.util.Optional;
 import picocli.CommandLine.Option;

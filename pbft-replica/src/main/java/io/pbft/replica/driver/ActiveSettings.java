@@ -27,7 +27,7 @@ import io.pbft.replica.core.execution.Execution;
 import io.pbft.replica.core.replicated.ClientTable;
 import io.pbft.replica.core.replicated.StoredSettings;
 import io.pbft.replica.core.replicated.SystemEntry;
-import io.pbft.replica.limits.ServiceCallTracker;
+import io.pbft.replica.host.limits.ServiceCallTracker;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;

@@ -1,9 +1,4 @@
-/**
- * Limits and tracks the calls of services. Not public API.
- *
- * <p>Every cost in this package decides which operations fail. The costs therefore belong to feature level 4, and a change
- * needs a new level.
- */
+/** The view that tables, layers and built-in services have of the running call and its limits. Not public API. */
 @NullMarked
 package io.pbft.replica.limits;
 

@@ -5,7 +5,7 @@ import io.pbft.crypto.Digest;
 import io.pbft.protocol.Limits;
 import io.pbft.replica.core.Effect;
 import io.pbft.replica.core.Recovered;
-import io.pbft.replica.limits.ServiceCallTracker;
+import io.pbft.replica.host.limits.ServiceCallTracker;
 import java.nio.ByteBuffer;
 import java.util.Optional;
 import java.util.OptionalLong;

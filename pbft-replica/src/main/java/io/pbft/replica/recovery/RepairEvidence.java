@@ -14,7 +14,7 @@ import io.pbft.protocol.repair.OutcomeHistory;
 import io.pbft.protocol.repair.Repair;
 import io.pbft.protocol.repair.RepairFile;
 import io.pbft.replica.core.admin.RepairRules;
-import io.pbft.replica.limits.ServiceCallTracker;
+import io.pbft.replica.host.limits.ServiceCallTracker;
 import io.pbft.replica.outcome.BatchOutcome;
 import io.pbft.replica.recovery.ExecutedBatches.UnfinishedCall;
 import java.util.ArrayList;

@@ -1,2 +1,2 @@
-/** Stores timers in the replicated state and lets administrators list and cancel them. Not public API. */
+/** The storage of the layer for client timers. Not public API. */
 package io.pbft.replica.timer;

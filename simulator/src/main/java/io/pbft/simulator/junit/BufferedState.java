@@ -3,7 +3,7 @@ package io.pbft.simulator.junit;
 import io.pbft.checkpoint.State;
 import io.pbft.checkpoint.StateView;
 import io.pbft.crypto.Bytes;
-import io.pbft.replica.limits.WriteLimits;
+import io.pbft.replica.host.limits.WriteLimits;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;

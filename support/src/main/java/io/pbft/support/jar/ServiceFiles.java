@@ -2,7 +2,7 @@ package io.pbft.support.jar;
 
 import io.pbft.protocol.service.JarVersion;
 import io.pbft.replica.StateMachine;
-import io.pbft.replica.service.HostedJar;
+import io.pbft.replica.host.HostedJar;
 import io.pbft.replica.service.JarStore;
 import io.pbft.replica.service.PinnedJar;
 import io.pbft.replica.service.Services;

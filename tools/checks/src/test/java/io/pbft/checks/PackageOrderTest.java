@@ -33,8 +33,9 @@ class PackageOrderTest {
                             + " backup governance admin recover ledger bench demo guest"),
             entry(
                     "io.pbft.replica",
-                    "text core journal outcome votes transfer limits legacy environment kv timer table schema"
-                            + " service driver frontend ledger recovery server"),
+                    "text core journal outcome votes transfer limits kv timer table service host driver"
+                            + " frontend ledger recovery server"),
+            entry("io.pbft.replica.host", "bytecode limits legacy environment timer schema"),
             entry("io.pbft.replica.ledger", "files location proof replay"),
             entry(
                     "io.pbft.simulator",

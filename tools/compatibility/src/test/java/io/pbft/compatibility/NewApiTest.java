@@ -4,7 +4,7 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.pbft.protocol.membership.FeatureLevel;
-import io.pbft.replica.legacy.NewApi;
+import io.pbft.replica.host.legacy.NewApi;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -21,7 +21,7 @@ import org.objectweb.asm.tree.ClassNode;
 
 /** Checks the lists of the API that each feature level adds, which replicas hide from a jar of a lower level. */
 class NewApiTest {
-    private static final Path DIRECTORY = Path.of("../../pbft-replica/src/main/resources/io/pbft/replica/legacy");
+    private static final Path DIRECTORY = Path.of("../../pbft-replica/src/main/resources/io/pbft/replica/host/legacy");
 
     /** A list decides which calls of a stored jar fail, so a change would alter replicated results. */
     @ParameterizedTest

@@ -14,7 +14,7 @@ import io.pbft.replica.core.engine.Replica;
 import io.pbft.replica.driver.DriverListener;
 import io.pbft.replica.driver.LedgerSink;
 import io.pbft.replica.driver.ReplicaDriver;
-import io.pbft.replica.limits.ServiceCallTracker;
+import io.pbft.replica.host.limits.ServiceCallTracker;
 import io.pbft.replica.server.Corruption;
 import io.pbft.replica.server.ReplicaServer;
 import io.pbft.replica.server.admin.ServiceMetrics;

@@ -2,10 +2,10 @@ package io.pbft.replica.server.status;
 
 import io.pbft.checkpoint.StorageFailure;
 import io.pbft.protocol.ConfigException;
-import io.pbft.replica.limits.ServiceCallTracker;
-import io.pbft.replica.limits.ServiceCallTracker.Call;
+import io.pbft.replica.host.MissingJarError;
+import io.pbft.replica.host.limits.ServiceCallTracker;
+import io.pbft.replica.host.limits.ServiceCallTracker.Call;
 import io.pbft.replica.server.ReplicaServer;
-import io.pbft.replica.service.MissingJarError;
 import io.pbft.replica.text.PlainText;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;

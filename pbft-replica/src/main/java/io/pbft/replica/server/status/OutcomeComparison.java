@@ -9,7 +9,7 @@ import io.pbft.protocol.service.Service;
 import io.pbft.protocol.wire.WireWriter;
 import io.pbft.replica.core.Effect;
 import io.pbft.replica.core.Input;
-import io.pbft.replica.limits.ServiceCallTracker;
+import io.pbft.replica.host.limits.ServiceCallTracker;
 import io.pbft.replica.outcome.BatchOutcome;
 import io.pbft.replica.outcome.DivergentBatch;
 import java.util.ArrayList;

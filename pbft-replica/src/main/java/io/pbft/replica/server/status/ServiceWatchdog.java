@@ -2,8 +2,8 @@ package io.pbft.replica.server.status;
 
 import io.pbft.crypto.Digest;
 import io.pbft.replica.StuckCall;
-import io.pbft.replica.limits.ServiceCallTracker;
-import io.pbft.replica.limits.ServiceCallTracker.Call;
+import io.pbft.replica.host.limits.ServiceCallTracker;
+import io.pbft.replica.host.limits.ServiceCallTracker.Call;
 import io.pbft.replica.text.PlainText;
 import io.pbft.transport.DaemonThreads;
 import io.pbft.transport.PeriodicTask;

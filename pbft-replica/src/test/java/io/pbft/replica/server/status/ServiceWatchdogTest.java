@@ -16,7 +16,7 @@ import io.pbft.replica.Releases;
 import io.pbft.replica.StateMachine;
 import io.pbft.replica.StuckCall;
 import io.pbft.replica.driver.TestRunner;
-import io.pbft.replica.limits.ServiceCallTracker;
+import io.pbft.replica.host.limits.ServiceCallTracker;
 import io.pbft.replica.service.Bundles;
 import io.pbft.replica.service.Services;
 import io.pbft.replica.service.Timers;

@@ -1,0 +1,48 @@
+package io.pbft.replica.host;
+
+import io.pbft.replica.host.environment.JarEnvironment;
+import io.pbft.replica.host.limits.AgreedCode;
+import io.pbft.replica.host.limits.Instrumenter;
+import java.io.IOException;
+import java.io.InputStream;
+import java.io.UncheckedIOException;
+import org.jspecify.annotations.Nullable;
+
+/** Loads a test's class path again with the instrumentation of a pinned jar, so that the test needs no jar file. */
+final class ClassPathLoader extends ClassLoader {
+    private final AgreedCode agreedCode;
+    private final JarEnvironment environment;
+    private final int level;
+
+    ClassPathLoader(Class<?> provider, int level) {
+        super("pinned-jar", provider.getClassLoader());
+        this.level = level;
+        agreedCode = new AgreedCode(provider.getName(), name -> JarClassLoader.isSupplied(name) ? null : read(name));
+        environment = new JarEnvironment(provider.getName(), level);
+        clearAssertionStatus();
+    }
+
+    @Override
+    protected synchronized Class<?> loadClass(String name, boolean resolve) throws ClassNotFoundException {
+        Class<?> loaded = findLoadedClass(name);
+        if (loaded != null || JarClassLoader.isSupplied(name)) {
+            return loaded != null ? loaded : getParent().loadClass(name);
+        }
+        byte[] original = read(name);
+        if (original == null) {
+            throw new ClassNotFoundException(name);
+        }
+        byte[] code =
+                Instrumenter.instrument(original, this, owner -> !JarClassLoader.isSupplied(owner), agreedCode, level);
+        code = environment.apply(code, this);
+        return defineClass(name, code, 0, code.length);
+    }
+
+    private byte @Nullable [] read(String name) {
+        try (InputStream in = getResourceAsStream(JarClassLoader.entryName(name))) {
+            return in == null ? null : in.readAllBytes();
+        } catch (IOException e) {
+            throw new UncheckedIOException("cannot read the class " + name, e);
+        }
+    }
+}

@@ -1,0 +1,94 @@
+package io.pbft.replica.host.limits;
+
+import io.pbft.crypto.Bytes;
+import io.pbft.replica.Operation;
+import io.pbft.replica.host.bytecode.IndexDigest;
+import io.pbft.replica.limits.CallContext;
+import io.pbft.replica.limits.CallWork;
+import java.util.function.Supplier;
+
+/** Holds everything that the host knows about the call that one thread is running. */
+public final class HostContext implements CallContext {
+    final ServiceCallTracker tracker = new ServiceCallTracker();
+    private final CallWork work = new CallWork();
+
+    /** The innermost meter. A format continues deep JSON on a new thread, which shares this context while the caller waits. */
+    WorkMeter meter = WorkMeter.unlimited();
+
+    boolean isInJar;
+
+    static HostContext ofThisThread() {
+        return (HostContext) CallContext.current();
+    }
+
+    @Override
+    public int level() {
+        return meter.level;
+    }
+
+    @Override
+    public void charge(long steps) {
+        meter.orLogging().chargeData(steps > meter.stepsMax ? meter.stepsMax + 1 : steps);
+    }
+
+    @Override
+    public CallWork work() {
+        return work;
+    }
+
+    @Override
+    public boolean isCalledByReplica() {
+        return meter.isLimited() && meter.depth == 0;
+    }
+
+    @Override
+    public boolean isMigration() {
+        return meter.isMigration;
+    }
+
+    @Override
+    public long operationStepsMax() {
+        return meter.stepsMax / (meter.isMigration ? WorkMeter.MIGRATION_FACTOR : 1);
+    }
+
+    @Override
+    public long agreedSteps() {
+        return meter.agreedSteps;
+    }
+
+    @Override
+    public long dataSteps() {
+        return meter.exactDataSteps + meter.variableDataSteps;
+    }
+
+    @Override
+    public Bytes indexDigest(String index, Class<?> function, Class<?> keyType, Class<?> rowType, int rowVersion) {
+        return IndexDigest.of(index, function, keyType, rowType, rowVersion);
+    }
+
+    @Override
+    public <T> T runRow(Supplier<T> code, boolean isIsolated, T ifExceeded) {
+        return WorkMeter.runPart(code, operationStepsMax(), isIsolated, ifExceeded);
+    }
+
+    @Override
+    public <T> T runTogether(Supplier<T> code) {
+        return WorkMeter.runTogether(code);
+    }
+
+    /** Outside a pinned jar an error propagates, because the code may differ between replicas. */
+    @Override
+    public <T> T runSeparately(Supplier<T> code) {
+        return WorkMeter.runSeparately(() -> isInJar ? JarCode.containErrors(code) : code.get());
+    }
+
+    @Override
+    public <T> T runNested(Operation enclosing, Operation part, boolean isTimer, Supplier<T> code) {
+        return tracker.runNested(enclosing, part, isTimer, code);
+    }
+
+    @Override
+    public void runRollback(Runnable code) {
+        WorkMeter.measure(code);
+    }
+}
