@@ -34,6 +34,7 @@
     <module>crypto</module>
     <module>protocol</module>
     <module>transport</module>
+    <module>pbft-service</module>
     <module>checkpoint</module>
     <module>pbft-replica</module>
     <module>pbft-client</module>
@@ -192,6 +193,7 @@
       <dependency><groupId>io.pbft</groupId><artifactId>pbft-crypto</artifactId><version>${project.version}</version></dependency>
       <dependency><groupId>io.pbft</groupId><artifactId>pbft-protocol</artifactId><version>${project.version}</version></dependency>
       <dependency><groupId>io.pbft</groupId><artifactId>pbft-transport</artifactId><version>${project.version}</version></dependency>
+      <dependency><groupId>io.pbft</groupId><artifactId>pbft-service</artifactId><version>${project.version}</version></dependency>
       <dependency><groupId>io.pbft</groupId><artifactId>pbft-checkpoint</artifactId><version>${project.version}</version></dependency>
       <dependency><groupId>io.pbft</groupId><artifactId>pbft-replica</artifactId><version>${project.version}</version></dependency>
       <dependency><groupId>io.pbft</groupId><artifactId>pbft-client</artifactId><version>${project.version}</version></dependency>

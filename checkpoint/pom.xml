@@ -19,7 +19,7 @@
   </properties>
 
   <dependencies>
-    <dependency><groupId>io.pbft</groupId><artifactId>pbft-protocol</artifactId></dependency>
+    <dependency><groupId>io.pbft</groupId><artifactId>pbft-service</artifactId></dependency>
     <dependency>
       <groupId>org.lmdbjava</groupId><artifactId>lmdbjava</artifactId>
       <!-- The LMDB binaries. "native" is not a valid module name, so they are unpacked into this jar (see below). -->

@@ -17,6 +17,7 @@
       <dependency><groupId>io.pbft</groupId><artifactId>pbft-crypto</artifactId><version>${project.version}</version></dependency>
       <dependency><groupId>io.pbft</groupId><artifactId>pbft-protocol</artifactId><version>${project.version}</version></dependency>
       <dependency><groupId>io.pbft</groupId><artifactId>pbft-transport</artifactId><version>${project.version}</version></dependency>
+      <dependency><groupId>io.pbft</groupId><artifactId>pbft-service</artifactId><version>${project.version}</version></dependency>
       <dependency><groupId>io.pbft</groupId><artifactId>pbft-checkpoint</artifactId><version>${project.version}</version></dependency>
       <dependency><groupId>io.pbft</groupId><artifactId>pbft-replica</artifactId><version>${project.version}</version></dependency>
       <dependency><groupId>io.pbft</groupId><artifactId>pbft-client</artifactId><version>${project.version}</version></dependency>

@@ -1,7 +1,7 @@
-/** The journal and the replicated state of a replica. */
+/** The journal and the replicated state of a replica. {@code docs/explanation/storage.md} describes the design. */
 @SuppressWarnings("module") // The targets of qualified exports are built later.
 module io.pbft.checkpoint {
-    requires transitive io.pbft.protocol;
+    requires transitive io.pbft.service;
     requires jdk.unsupported;
     // lmdbjava declares no module name, so this name is derived from its jar file. Each pbft release specifies
     // the lmdbjava version that it supports.
@@ -15,7 +15,6 @@ module io.pbft.checkpoint {
     requires static org.jetbrains.annotations;
     requires static transitive org.jspecify;
 
-    exports io.pbft.checkpoint;
     exports io.pbft.checkpoint.durable to
             io.pbft.audit,
             io.pbft.cli,

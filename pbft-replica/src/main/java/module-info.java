@@ -1,8 +1,8 @@
-/** The replica server and the API for writing replicated state machines. */
+/** The replica server, which hosts the services. */
 @SuppressWarnings("module") // The targets of qualified exports are built later.
 module io.pbft.replica {
     requires transitive io.pbft.checkpoint;
-    requires transitive io.pbft.protocol;
+    requires transitive io.pbft.service;
     requires com.fasterxml.jackson.databind;
     requires io.pbft.transport;
     requires java.management;
@@ -18,11 +18,7 @@ module io.pbft.replica {
     requires static org.jetbrains.annotations;
     requires static transitive org.jspecify;
 
-    exports io.pbft.replica;
-    exports io.pbft.replica.kv;
     exports io.pbft.replica.server;
-    exports io.pbft.replica.service;
-    exports io.pbft.replica.table;
     // Corruption exposes these types.
     exports io.pbft.replica.core;
     exports io.pbft.replica.core.admin to
@@ -46,14 +42,39 @@ module io.pbft.replica {
             io.pbft.simulator,
             io.pbft.testing,
             io.pbft.zookeeper;
-    exports io.pbft.replica.host.environment to
-            io.pbft.audit,
-            io.pbft.cli;
     exports io.pbft.replica.frontend to
             io.pbft.etcd,
             io.pbft.gateway,
             io.pbft.guest,
             io.pbft.zookeeper;
+    exports io.pbft.replica.host to
+            io.pbft.audit,
+            io.pbft.cli,
+            io.pbft.simulator,
+            io.pbft.support,
+            io.pbft.testing;
+    exports io.pbft.replica.host.environment to
+            io.pbft.audit,
+            io.pbft.cli;
+    exports io.pbft.replica.host.legacy to
+            io.pbft.audit,
+            io.pbft.cli;
+    exports io.pbft.replica.host.limits to
+            io.pbft.audit,
+            io.pbft.cli,
+            io.pbft.simulator,
+            io.pbft.testing;
+    exports io.pbft.replica.host.schema to
+            io.pbft.audit,
+            io.pbft.cli,
+            io.pbft.protocol,
+            io.pbft.simulator,
+            io.pbft.testing;
+    exports io.pbft.replica.host.timer to
+            io.pbft.audit,
+            io.pbft.cli,
+            io.pbft.simulator,
+            io.pbft.testing;
     exports io.pbft.replica.journal to
             io.pbft.cli,
             io.pbft.simulator;
@@ -75,28 +96,12 @@ module io.pbft.replica {
     exports io.pbft.replica.ledger.replay to
             io.pbft.audit,
             io.pbft.cli;
-    exports io.pbft.replica.host.legacy to
-            io.pbft.audit,
-            io.pbft.cli;
-    exports io.pbft.replica.host.limits to
-            io.pbft.audit,
-            io.pbft.cli,
-            io.pbft.etcd,
-            io.pbft.simulator,
-            io.pbft.testing,
-            io.pbft.zookeeper;
     exports io.pbft.replica.outcome to
             io.pbft.cli,
             io.pbft.simulator;
     exports io.pbft.replica.recovery to
             io.pbft.cli,
             io.pbft.simulator;
-    exports io.pbft.replica.host.schema to
-            io.pbft.audit,
-            io.pbft.cli,
-            io.pbft.protocol,
-            io.pbft.simulator,
-            io.pbft.testing;
     exports io.pbft.replica.server.admin to
             io.pbft.audit,
             io.pbft.benchmarks,
@@ -119,19 +124,17 @@ module io.pbft.replica {
             io.pbft.simulator;
     exports io.pbft.replica.server.status to
             io.pbft.cli;
-    exports io.pbft.replica.text to
-            io.pbft.cli;
-    exports io.pbft.replica.host.timer to
-            io.pbft.audit,
-            io.pbft.cli,
-            io.pbft.simulator,
-            io.pbft.testing;
     exports io.pbft.replica.transfer to
             io.pbft.cli,
             io.pbft.simulator;
     exports io.pbft.replica.votes to
             io.pbft.cli,
             io.pbft.simulator;
+
+    provides io.pbft.replica.limits.CallContext with
+            io.pbft.replica.host.limits.HostContext;
+    provides io.pbft.replica.service.JarHost with
+            io.pbft.replica.host.HostedJar.Host;
 
     // Jackson serializes the records in these packages.
     opens io.pbft.replica.server to

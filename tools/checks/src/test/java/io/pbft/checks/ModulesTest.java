@@ -24,6 +24,7 @@ class ModulesTest {
             "crypto",
             "protocol",
             "transport",
+            "pbft-service",
             "checkpoint",
             "pbft-replica",
             "pbft-client",
@@ -44,8 +45,10 @@ class ModulesTest {
             String name = moduleName(folder);
             assertThat(ModuleDescriptor.newAutomaticModule(name).build().name()).isEqualTo(name);
             assertThat(folderOfName.put(name, folder)).as(name).isNull();
+            // Stored jars link to the packages of the service API, which are older than its module.
+            String prefix = folder.equals("pbft-service") ? "io\\.pbft\\.(checkpoint|replica)" : Pattern.quote(name);
             for (Source source : main(folder)) {
-                assertThat(source.packageName() + ".").as(source.path()).startsWith(name + ".");
+                assertThat(source.packageName() + ".").as(source.path()).matches(prefix + "\\..*");
             }
         }
     }

@@ -22,6 +22,7 @@ final class Tidy {
             Map.entry("crypto", List.of("crypto")),
             Map.entry("protocol", List.of("protocol", "crypto")),
             Map.entry("transport", List.of("transport", "protocol", "crypto")),
+            Map.entry("pbft-service", List.of("replica", "checkpoint", "protocol", "crypto")),
             Map.entry("checkpoint", List.of("checkpoint", "protocol", "crypto")),
             Map.entry("pbft-replica", List.of("replica", "checkpoint", "transport", "protocol", "crypto")),
             Map.entry("pbft-client", List.of("client", "transport", "protocol", "crypto")),
