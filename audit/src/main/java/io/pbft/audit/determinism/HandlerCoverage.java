@@ -3,7 +3,7 @@ package io.pbft.audit.determinism;
 import io.pbft.audit.determinism.Observation.Kind;
 import io.pbft.crypto.Bytes;
 import io.pbft.protocol.service.Command;
-import io.pbft.replica.host.limits.LimitExceededException;
+import io.pbft.replica.limits.LimitExceededException;
 import io.pbft.replica.service.TypedService;
 import java.util.ArrayList;
 import java.util.List;

@@ -14,10 +14,10 @@ import io.pbft.protocol.service.TypedOperations;
 import io.pbft.protocol.service.WorkLimits;
 import io.pbft.protocol.service.rules.FormatMeter;
 import io.pbft.replica.driver.OperationView;
-import io.pbft.replica.host.limits.LimitExceededException;
 import io.pbft.replica.host.limits.MeteredState;
 import io.pbft.replica.host.limits.WorkMeter;
 import io.pbft.replica.limits.CallWork;
+import io.pbft.replica.limits.LimitExceededException;
 import io.pbft.replica.table.TracedRows.Names;
 import io.pbft.replica.table.TracedRows.Row;
 import java.io.IOException;
@@ -42,7 +42,8 @@ import java.util.function.Supplier;
  * Runs seeded cases through formats, tables and LMDB, and records everything that a jar or a different replica could observe:
  * results, error texts, accesses to the state, calls of the service's code, and the steps before each of these.
  *
- * <p>It uses only classes that release 0.8.0 has, so {@link #main} can record that release's behavior:
+ * <p>{@link #main} can record the behavior of release 0.8.0, if you import that release's {@code limits.WorkMeter} here and
+ * call its {@code dataSteps} in {@link TracedRows}:
  *
  * <pre>java -cp pbft-replica/target/test-classes:pbft-0.8.0.jar io.pbft.replica.table.ExecutionTrace DIRECTORY</pre>
  *

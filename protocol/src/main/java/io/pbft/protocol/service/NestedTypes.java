@@ -4,7 +4,7 @@ import java.util.function.Supplier;
 
 /**
  * Inspects types that may be nested in a service's class. Some methods of reflection load the enclosing class, which
- * fails in a client, because the superclass of a service is in {@code pbft-replica}.
+ * fails in a client, because the superclass of a service is in {@code pbft-service}.
  */
 final class NestedTypes {
     private static final String SERVICE = "io/pbft/replica/service/TypedService";

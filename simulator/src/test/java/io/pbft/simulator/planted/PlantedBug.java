@@ -74,7 +74,8 @@ record PlantedBug(String name, String rule, String aim, String options, Map<Stri
 
     private static String sourceOf(String className) {
         String file = className.replace('.', '/') + ".java";
-        for (String module : List.of("crypto", "protocol", "pbft-service", "checkpoint", "pbft-replica", "pbft-client")) {
+        for (String module :
+                List.of("crypto", "protocol", "pbft-service", "checkpoint", "pbft-replica", "pbft-client")) {
             Path path = Path.of("..", module, "src", "main", "java").resolve(file);
             if (Files.exists(path)) {
                 return read(path);

@@ -8,6 +8,7 @@ import io.pbft.protocol.service.rules.ForeignMessages;
 import io.pbft.protocol.service.rules.JarBehavior;
 import io.pbft.replica.limits.CallWork;
 import io.pbft.replica.limits.FailureText;
+import io.pbft.replica.limits.LimitExceededException;
 import java.util.Objects;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;

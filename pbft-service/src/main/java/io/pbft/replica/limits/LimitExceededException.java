@@ -1,15 +1,15 @@
-package io.pbft.replica.host.limits;
+package io.pbft.replica.limits;
 
 import io.pbft.crypto.Bytes;
 import java.util.Arrays;
 
 /** The failure of a call that exceeded a work limit. Its stack is the one at which that happened. */
 public final class LimitExceededException extends IllegalStateException {
-    static final String TEXT_START = "the service exceeded its limit of ";
+    public static final String TEXT_START = "the service exceeded its limit of ";
 
     private static final long serialVersionUID = 1;
 
-    LimitExceededException(Error thrown) {
+    public LimitExceededException(Error thrown) {
         super(thrown.getMessage());
         StackTraceElement[] stack = thrown.getStackTrace();
         setStackTrace(stack);
