@@ -150,6 +150,24 @@ class RunningClientTest {
     }
 
     @Test
+    void watchNamesThePositionThatItStartsAfter() throws Exception {
+        try (PbftClient client = connect(0)) {
+            KvClient kv = new KvClient(client);
+            Bytes key = Bytes.utf8("named");
+            long seq = kv.incrementAsync(key, 1).join().seq();
+            kv.increment(key, 1);
+            StringWriter err = new StringWriter();
+            String[] watch = {"watch", "--dir", dir.toString(), "named", "--after", "" + seq, "--limit", "2"};
+            CompletableFuture<Integer> exit = CompletableFuture.supplyAsync(
+                    () -> Main.run(new PrintWriter(new StringWriter()), new PrintWriter(err), watch));
+            Eventually.holds("the watch has started", () -> err.toString().contains("Ctrl-C"));
+            kv.increment(key, 1);
+            assertThat(exit.get()).isEqualTo(Exit.OK);
+            assertThat(err.toString()).contains("starting after " + seq + ". ");
+        }
+    }
+
+    @Test
     void watchFromAPositionThatTheClusterHasNotReachedFails() {
         CommandRun ahead = CommandRun.of("watch", "--dir", dir, "--after", 1_000_000, "--timeout", 60);
         assertThat(ahead.exit()).isEqualTo(Exit.NEGATIVE_RESULT);

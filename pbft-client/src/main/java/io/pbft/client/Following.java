@@ -13,13 +13,14 @@ import java.util.IdentityHashMap;
 import java.util.List;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.atomic.AtomicInteger;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /** An active subscription that delivers events to a {@link Follower}. Thread-safe. */
 public final class Following implements AutoCloseable {
-    /** The number of bytes that the subscriber consumes before they are acknowledged to the client's thread. */
+    /** A busy subscriber consumes this many bytes before they are acknowledged to the client's thread. */
     private static final long ACK_THRESHOLD_BYTES = 256 << 10;
 
     private static final Logger LOG = LoggerFactory.getLogger(Following.class);
@@ -59,6 +60,7 @@ public final class Following implements AutoCloseable {
     private @Nullable PbftException endCause;
 
     private volatile boolean closed;
+    private final AtomicInteger queuedDeliveries = new AtomicInteger();
 
     /** Accessed only from subscriber callbacks, which run one at a time. */
     private long unacknowledgedBytes;
@@ -118,10 +120,11 @@ public final class Following implements AutoCloseable {
     // The following methods are called on the client's thread.
 
     void deliverEvents(List<Emitted> events) {
+        queuedDeliveries.incrementAndGet();
         enqueueDelivery(false, () -> {
             follower.onEvents(events);
             unacknowledgedBytes += EventChain.encodedSize(events);
-            if (unacknowledgedBytes >= ACK_THRESHOLD_BYTES) {
+            if (queuedDeliveries.decrementAndGet() == 0 || unacknowledgedBytes >= ACK_THRESHOLD_BYTES) {
                 loop.acknowledgeBytes(this, unacknowledgedBytes);
                 unacknowledgedBytes = 0;
             }

@@ -17,7 +17,9 @@ import io.pbft.replica.kv.KvStateMachine;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CopyOnWriteArrayList;
+import java.util.concurrent.TimeUnit;
 import java.util.stream.IntStream;
+import java.util.stream.Stream;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
@@ -144,5 +146,28 @@ class FollowingTest {
             new KvClient(client).watch(KEY, Place.START, late);
             assertThat(late.end.join()).isInstanceOf(ClosedException.class);
         }
+    }
+
+    @Test
+    @Tag("slow")
+    void oneClientServesAsManyWatchesAsItsLimit() throws Exception {
+        try (TestCluster cluster = TestCluster.of(KvStateMachine::new).start()) {
+            KvClient kv = new KvClient(cluster.client());
+            List<Listener> listeners =
+                    Stream.generate(Listener::new).limit(1_024).toList();
+            List<Following> watches = IntStream.range(0, listeners.size())
+                    .mapToObj(i -> kv.watch(Bytes.utf8(i + "/"), Place.START, listeners.get(i)))
+                    .toList();
+            awaitAll(watches.stream().map(Following::sync));
+            awaitAll(IntStream.range(0, watches.size()).mapToObj(i -> kv.incrementAsync(Bytes.utf8(i + "/n"), i)));
+            awaitAll(watches.stream().map(Following::sync));
+            for (int i = 0; i < listeners.size(); i++) {
+                assertThat(listeners.get(i).numbers()).containsExactly(i);
+            }
+        }
+    }
+
+    private static void awaitAll(Stream<CompletableFuture<?>> futures) throws Exception {
+        CompletableFuture.allOf(futures.toArray(CompletableFuture<?>[]::new)).get(60, TimeUnit.SECONDS);
     }
 }

@@ -185,22 +185,32 @@ public final class WatchCommand implements Callable<Integer> {
         private final boolean fromOldest;
 
         private final CompletableFuture<Place> startPosition = new CompletableFuture<>();
+        private volatile Place requestedStart;
         private long printedCount;
 
         Printer(ServiceClient<Bytes, Bytes> client, Bytes keyPrefix, Place from, CompletableFuture<Integer> exitCode) {
             this.client = client;
             this.keyPrefix = keyPrefix;
             this.fromOldest = from.equals(Place.START);
+            this.requestedStart = from;
             this.exitCode = exitCode;
         }
 
         void subscribe(Place from) {
+            requestedStart = from;
             // If the subscription fails, onEnd reports the cause.
-            var unused = client.follow(keyPrefix, from, this).sync().thenAccept(startPosition::complete);
+            var unused = client.follow(keyPrefix, from, this).sync().thenAccept(this::markStarted);
+        }
+
+        /** @param beforeFirstChange a position that the watch has reached without a change, which stands in for "now" */
+        private void markStarted(Place beforeFirstChange) {
+            startPosition.complete(requestedStart.equals(Place.NOW) ? beforeFirstChange : requestedStart);
         }
 
         @Override
         public void onEvents(List<Emitted> events) {
+            // A long backlog or a slow reader delays the sync, which must not count as a timeout of the replicas.
+            markStarted(Place.endOf(events.get(0).place().seq() - 1));
             for (Emitted event : events) {
                 if (exitCode.isDone()) {
                     return;
@@ -244,7 +254,6 @@ public final class WatchCommand implements Callable<Integer> {
         @Override
         public void onEnd(PbftException cause) {
             if (fromOldest
-                    && printedCount == 0
                     && !startPosition.isDone()
                     && cause instanceof EventsEndedException ended
                     && ended.reason() == EventsEndedException.Reason.GONE) {

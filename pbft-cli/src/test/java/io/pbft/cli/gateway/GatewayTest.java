@@ -543,8 +543,9 @@ class GatewayTest {
     void closedStreamFreesItsSlotForTheNextRequest() throws IOException {
         start(PATIENT);
         long seq = json(post("echo/operations", "1")).get("seq").asLong();
-        // The replicas must release their slots too, and each has twice as many as the gateway.
-        for (int round = 0; round < 4; round++) {
+        assertThat(Routes.STREAMS_MAX).isEqualTo(1_000);
+        // The gateway's client must release its subscriptions too.
+        for (int round = 0; round < 2; round++) {
             List<Socket> readers = new ArrayList<>();
             try {
                 while (readers.size() < Routes.STREAMS_MAX) {

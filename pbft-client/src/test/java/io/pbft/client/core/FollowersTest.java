@@ -13,6 +13,7 @@ import io.pbft.protocol.message.client.Events.Availability;
 import io.pbft.protocol.message.client.FollowRequest;
 import io.pbft.protocol.proof.EventChain;
 import java.util.ArrayList;
+import java.util.Arrays;
 import java.util.List;
 import java.util.Optional;
 import java.util.TreeMap;
@@ -387,5 +388,96 @@ class FollowersTest {
         say(1, new Events(asked[1], Availability.GONE, Place.endOf(7)));
         say(2, new Events(asked[2], Availability.GONE, Place.endOf(7)));
         assertThat(seen).contains(new Effect.EndSubscription(TICKET, Availability.GONE, Place.endOf(7)));
+    }
+
+    /** Starts further subscriptions, and returns their queries to each replica in the order of the subscriptions. */
+    private List<FollowRequest[]> subscribeMany(int count) {
+        List<FollowRequest[]> queries = new ArrayList<>();
+        for (int i = 1; i <= count; i++) {
+            Arrays.fill(asked, null);
+            step(new Input.Subscribe(TICKET + i, Bytes.EMPTY, Bytes.EMPTY, Place.endOf(3)));
+            queries.add(asked.clone());
+        }
+        return queries;
+    }
+
+    private void sayEvents(int replica, FollowRequest query, long... seqs) {
+        List<List<Emitted>> links = Arrays.stream(seqs).mapToObj(log::get).toList();
+        say(replica, answer(query, Place.endOf(seqs[seqs.length - 1]), links));
+    }
+
+    private long queriesSent() {
+        return seen.stream()
+                .filter(effect -> effect instanceof Effect.SendUnsigned send
+                        && send.message() instanceof FollowRequest query
+                        && !query.upToDate())
+                .count();
+    }
+
+    @Test
+    void syncOfOneSubscriptionSendsNoQueriesForItsSiblings() {
+        subscribeMany(100);
+        horizonAnswers(3, 3, 3, 3);
+        horizonAnswers(3, 3, 3, 3);
+        seen.clear();
+        step(new Input.SyncSubscription(TICKET + 1, 70));
+        horizonAnswers(4, 4, 4, 4);
+        assertThat(queriesSent()).isEqualTo(4);
+        tick(config.retransmitTicks());
+        horizonAnswers(4, 4, 4, 4);
+        assertThat(queriesSent()).as("the heartbeat concerns all of them").isEqualTo(400);
+    }
+
+    @Test
+    void unconfirmedEventsOfOneReplicaAreRetainedOnlyForTheOldestQueries() {
+        happens(4, "x".repeat(200_000));
+        List<FollowRequest[]> queries = subscribeMany(400).stream()
+                .filter(query -> query[0].fullEvents())
+                .toList();
+        queries.forEach(query -> sayEvents(0, query[0], 4));
+        sayEvents(1, queries.get(0)[1], 4);
+        assertThat(told).hasSize(1);
+        queries.forEach(query -> sayEvents(1, query[1], 4));
+        assertThat(told.size() * 200_000).isLessThan(config.bufferedBytesMax());
+        queries.forEach(query -> sayEvents(0, query[0], 4));
+        assertThat(told).as("the discarded events are accepted again").hasSize(queries.size());
+    }
+
+    @Test
+    void blockedSubscribersShareOneBudgetAndStopNoOtherSubscriber() {
+        for (long seq = 4; seq <= 8; seq++) {
+            happens(seq, "x".repeat(200_000));
+        }
+        for (FollowRequest[] query : subscribeMany(50)) {
+            told.clear();
+            seen.clear();
+            for (int replica = 0; replica < 4; replica++) {
+                sayEvents(replica, query[replica], 4, 5, 6, 7, 8);
+            }
+        }
+        assertThat(told).as("the last subscriber receives only one batch").hasSize(1);
+        assertThat(queriesSent()).isZero();
+        Arrays.fill(asked, null);
+        step(new Input.EventsConsumed(TICKET + 50, EventChain.encodedSize(told)));
+        assertThat(asked[0].after()).isEqualTo(new Place(4, 0));
+
+        for (int i = 1; i < 50; i++) {
+            step(new Input.Unsubscribe(TICKET + i));
+        }
+        FollowRequest[] resumed = asked.clone();
+        for (int replica = 0; replica < 4; replica++) {
+            sayEvents(replica, resumed[replica], 5, 6, 7, 8);
+        }
+        assertThat(told).as("closed subscriptions release the budget").hasSize(5);
+    }
+
+    @Test
+    void refusalOfOneReplicaDoesNotEndASubscription() {
+        int liar = source();
+        say(liar, new Events(asked[liar], Availability.REFUSED, Place.endOf(3)));
+        for (int distance : List.of(1, 2, 1)) {
+            say((liar + distance) % 4, honest((liar + distance) % 4, 3));
+        }
+        assertThat(bodies()).isEqualTo("abcd");
     }
 }

@@ -13,10 +13,15 @@ import io.pbft.replica.core.admin.Registry;
 import io.pbft.replica.core.execution.EventSubscriptions;
 import io.pbft.replica.core.state.ReplicaState;
 import io.pbft.replica.core.state.ResponseQuota;
+import java.util.ArrayList;
 import java.util.Collections;
 import java.util.List;
+import java.util.Random;
 import java.util.Set;
+import java.util.TreeMap;
 import java.util.TreeSet;
+import java.util.function.Supplier;
+import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
 
 /** Checks that searching a full event log is metered, and that throttled subscribers still make progress. */
@@ -105,5 +110,86 @@ class FollowQuotaTest {
         } while (last.marks().isEmpty());
         assertThat(last.marks()).extracting(Events.ChainMark::position).containsExactly(new Place(BATCHES + 1, 0));
         assertThat(state.eventLog.decodedBytes()).as("no batch is read twice").isLessThan(BATCHES * 103_000L);
+    }
+
+    private List<Effect.Send> follow(int client, long id, String prefix, long after, long until) {
+        followers.onSubscribe(
+                NodeId.client(client),
+                new FollowRequest(id, 1, Bytes.utf8(prefix), Bytes.EMPTY, Place.endOf(after), until, false, false));
+        return answers();
+    }
+
+    /** No tick passes, so a replica that checked every request after each batch would exhaust the quota. */
+    @Test
+    void idleSubscriptionsCauseNoWorkPerBatchOrHeartbeat() {
+        for (int id = 0; id < 1_000; id++) {
+            assertThat(follow(1, id, "idle/" + id + "/", BATCHES, Long.MAX_VALUE))
+                    .isEmpty();
+        }
+        for (int i = 0; i < 100; i++) {
+            execute(List.of(event(i == 50 ? "idle/999/key" : "other")));
+            assertThat(answers()).hasSize(i == 50 ? 1 : 0);
+        }
+        long decoded = state.eventLog.decodedBytes();
+        for (int id = 0; id < 999; id++) {
+            assertThat(follow(1, id, "idle/" + id + "/", BATCHES, BATCHES + 50)).hasSize(1);
+            assertThat(follow(1, id, "idle/" + id + "/", BATCHES + 50, Long.MAX_VALUE))
+                    .isEmpty();
+        }
+        assertThat(state.eventLog.decodedBytes()).isEqualTo(decoded);
+    }
+
+    /** Compares the responses with a search of the whole log, for nested prefixes and for some that are too long to index. */
+    @Test
+    void indexFindsExactlyTheMatchingBatches() {
+        Random random = new Random(1);
+        Supplier<String> names = () -> "x".repeat(random.nextBoolean() ? 0 : 126)
+                + Integer.toBinaryString(random.nextInt(40)).substring(1);
+        List<String> prefixes = Stream.generate(names).limit(30).toList();
+        TreeMap<Long, String> keyBySeq = new TreeMap<>();
+        TreeMap<Long, Long> waitingAfter = new TreeMap<>();
+        for (int round = 0; round < 2_000; round++) {
+            List<Effect.Send> sent = new ArrayList<>(tick());
+            long id = random.nextInt(prefixes.size());
+            waitingAfter.put(id, Math.max(BATCHES, state.lastExecuted() - random.nextInt(1 << random.nextInt(10))));
+            sent.addAll(follow(1, id, prefixes.get((int) id), waitingAfter.get(id), Long.MAX_VALUE));
+            for (int step = 0; step < 2; step++) {
+                TreeMap<Long, List<Long>> found = new TreeMap<>();
+                for (Effect.Send send : sent) {
+                    Events events = (Events) send.message();
+                    found.put(
+                            events.id(),
+                            events.marks().stream()
+                                    .map(mark -> mark.position().seq())
+                                    .toList());
+                }
+                waitingAfter.forEach((waiting, after) -> assertThat(found.getOrDefault(waiting, List.of()))
+                        .isEqualTo(keyBySeq.tailMap(after, false).keySet().stream()
+                                .filter(seq -> keyBySeq.get(seq).startsWith(prefixes.get(waiting.intValue())))
+                                .toList()));
+                waitingAfter.keySet().removeAll(found.keySet());
+                if (step == 0) {
+                    keyBySeq.put(state.lastExecuted() + 1, names.get());
+                    execute(List.of(event(keyBySeq.lastEntry().getValue())));
+                    sent = answers();
+                }
+            }
+        }
+    }
+
+    /** Such requests wake up after every batch, and never get a response. */
+    @Test
+    void requestsThatExcludeAllKeysCannotExceedTheirClientsQuota() {
+        for (int id = 0; id < 5_000; id++) {
+            followers.onSubscribe(
+                    NodeId.client(1),
+                    new FollowRequest(
+                            id, 1, Bytes.EMPTY, Bytes.utf8("a"), Place.endOf(BATCHES), BATCHES + 2, false, false));
+        }
+        follow(2, 0, "rare", BATCHES, Long.MAX_VALUE);
+        execute(List.of(event("other")));
+        answers();
+        execute(List.of(event("rare")));
+        assertThat(answers()).extracting(Effect.Send::to).containsExactly(NodeId.client(2));
     }
 }

@@ -27,8 +27,6 @@ import java.nio.file.Path;
 import java.time.Duration;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.ExecutorService;
-import java.util.concurrent.Executors;
 import java.util.concurrent.LinkedBlockingQueue;
 import java.util.concurrent.ThreadPoolExecutor;
 import java.util.concurrent.TimeUnit;
@@ -37,7 +35,7 @@ import javax.net.ssl.SSLContext;
 /** Starts and stops the parts of an HTTP gateway. */
 public final class Gateway implements AutoCloseable {
     private static final long HEAP_BYTES = Runtime.getRuntime().maxMemory();
-    private static final int CONNECTIONS_MAX = connectionsMax();
+    static final int CONNECTIONS_MAX = connectionsMax();
     private static final int WORKERS = Math.max(2, Runtime.getRuntime().availableProcessors());
 
     /** Leaves each connection 16 KiB of the budget, in addition to the state of its socket and of TLS. */
@@ -63,10 +61,6 @@ public final class Gateway implements AutoCloseable {
             Duration keyRetention,
             Optional<KeyInheritance.Choice> earlierKeys,
             Duration requestTimeout) {}
-
-    /** Each stream can block one thread while it delivers events. The remaining threads complete the client's futures. */
-    private final ExecutorService callbacks =
-            Executors.newFixedThreadPool(Routes.STREAMS_MAX + 2, DaemonThreads.factory("gateway-callbacks"));
 
     /** These threads compute TLS handshakes and serve the monitoring routes. {@link ConnectionTasks} bounds the queue. */
     private final ThreadPoolExecutor workers = new ThreadPoolExecutor(
@@ -96,8 +90,8 @@ public final class Gateway implements AutoCloseable {
     public Gateway(ClientConfig cluster, Access access, Settings settings, BufferLimit buffers) throws IOException {
         budget = new Budget(buffers);
         int sentBytesMax = (int) Math.min(cluster.outstandingBytesMax(), HEAP_BYTES / 8);
-        ClientConfig config = cluster.withCallbacks(callbacks)
-                .withOutstandingMax(Math.max(cluster.outstandingMax(), CONNECTIONS_MAX), sentBytesMax)
+        ClientConfig config = cluster.withOutstandingMax(
+                        Math.max(cluster.outstandingMax(), CONNECTIONS_MAX), sentBytesMax)
                 .withWhenFull(ClientConfig.WhenFull.FAIL_FAST)
                 .withCloseTimeout(CLOSE_TIMEOUT);
         int keysMax = (int) Math.min(Integer.MAX_VALUE, HEAP_BYTES / HEAP_BYTES_PER_KEY);
@@ -187,6 +181,5 @@ public final class Gateway implements AutoCloseable {
                 .awaitUninterruptibly();
         workers.shutdown();
         eras.close();
-        callbacks.shutdown();
     }
 }

@@ -37,8 +37,11 @@ import org.slf4j.LoggerFactory;
 public final class Routes {
     private static final Logger LOG = LoggerFactory.getLogger(Routes.class);
 
-    /** A replica holds 64 event queries of a client, and a subscription can have two. */
-    public static final int STREAMS_MAX = 32;
+    /**
+     * Each stream can block one thread of the client's callback pool, which grows by up to 1,024 threads. Half of the
+     * connections remain for other requests.
+     */
+    public static final int STREAMS_MAX = Math.min(1_000, Gateway.CONNECTIONS_MAX / 2);
 
     /** An unsent operation is rejected at its deadline, and that answer is more useful than "unknown". */
     private static final long DEADLINE_MARGIN_MILLIS = 500;

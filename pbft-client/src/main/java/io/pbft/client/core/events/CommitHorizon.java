@@ -42,6 +42,9 @@ final class CommitHorizon {
         private final Quorum quorum;
         private long sentTick;
 
+        /** Whether the query concerns all subscriptions, rather than only those that start or sync. */
+        boolean isHeartbeat = true;
+
         /** Each replica's last executed sequence number, or {@link #NO_REPLY}. */
         private final long[] executedSeqByReplica;
 
@@ -98,6 +101,8 @@ final class CommitHorizon {
 
     /** Whether a query is needed that starts later than the latest one. */
     private boolean newQueryNeeded;
+
+    private long lastHeartbeatTick;
 
     /** @param firstQueryId the first of {@link #QUERY_ID_COUNT} consecutive IDs that are reserved for this instance */
     CommitHorizon(Supplier<ClientCoreConfig> config, ReplicaTracker replicas, long firstQueryId) {
@@ -163,9 +168,13 @@ final class CommitHorizon {
         newQueryNeeded = false;
         if (olderOpenQuery == null && !isReached(latestQuery)) {
             olderOpenQuery = latestQuery;
+            // If a faulty replica inflates every horizon, only this query will yield one that can be reached.
+            olderOpenQuery.isHeartbeat = true;
         }
         long id = olderOpenQuery == null || olderOpenQuery.id != firstQueryId ? firstQueryId : firstQueryId + 1;
         latestQuery = new Query(latestQuery.number + 1, id, replicas, tick);
+        latestQuery.isHeartbeat = tick - lastHeartbeatTick >= config.get().retransmitTicks();
+        lastHeartbeatTick = latestQuery.isHeartbeat ? tick : lastHeartbeatTick;
         out.add(new Effect.HorizonQueryStarted(latestQuery.number));
         broadcastQuery(latestQuery, tick, out);
     }

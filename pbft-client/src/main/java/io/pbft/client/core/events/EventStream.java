@@ -8,6 +8,7 @@ import io.pbft.client.core.Input;
 import io.pbft.client.core.ReplicaTracker;
 import io.pbft.crypto.Bytes;
 import io.pbft.crypto.Digest;
+import io.pbft.protocol.Emitted;
 import io.pbft.protocol.MalformedMessage;
 import io.pbft.protocol.Place;
 import io.pbft.protocol.message.client.Events;
@@ -51,12 +52,16 @@ final class EventStream {
     /** Backpressure threshold: no events are requested while the application has this many unconsumed bytes. */
     static final long UNCONSUMED_BYTES_MAX = 1 << 20;
 
+    /** The approximate memory of a decoded event or chain mark, apart from its key and body. */
+    private static final int ITEM_OVERHEAD_BYTES = 128;
+
     final long ticket;
     final long id;
     private final Bytes prefix;
     private final Bytes upperBound;
     private final Supplier<ClientCoreConfig> config;
     private final ReplicaTracker replicas;
+    private final UnconsumedEvents allUnconsumed;
 
     /** The position up to which events were delivered, or {@link Place#NOW} until that position is resolved. */
     private Place deliveredUpTo;
@@ -70,10 +75,19 @@ final class EventStream {
     private boolean queryInFlight;
     private long replyAtSeq;
     private long querySentTick;
+
+    /** When the stream last advanced or started. Repeating a query does not change it. */
+    private long advancedTick;
+
     private int sourceReplica;
     private @Nullable Events[] replies;
     private List<BatchEvents> sourceBatches = List.of();
     private List<ChainMark> sourceMarks = List.of();
+
+    /** The replica that sent {@link #sourceBatches}, and their memory. */
+    private int batchesSender;
+
+    private long batchesBytes;
 
     /** The tick since which f + 1 replicas have reported events that the source has not sent, or -1. */
     private long sourceLagsSinceTick = -1;
@@ -98,7 +112,9 @@ final class EventStream {
             long id,
             int sourceReplica,
             Supplier<ClientCoreConfig> config,
-            ReplicaTracker replicas) {
+            ReplicaTracker replicas,
+            UnconsumedEvents allUnconsumed) {
+        this.allUnconsumed = allUnconsumed;
         this.ticket = follow.ticket();
         this.prefix = follow.prefix();
         this.upperBound = follow.upperBound();
@@ -114,6 +130,7 @@ final class EventStream {
     // Queries
 
     void begin(long tick, Effects out) {
+        advancedTick = tick;
         if (!deliveredUpTo.equals(Place.NOW)) {
             sendQuery(Long.MAX_VALUE, tick, out);
         }
@@ -130,7 +147,9 @@ final class EventStream {
 
     /** @param number the sequence number at which the replicas reply even if there are no events */
     private void sendQuery(long number, long tick, Effects out) {
-        queryInFlight = unconsumedBytes < UNCONSUMED_BYTES_MAX;
+        Arrays.fill(replies, null);
+        setSourceBatches(List.of());
+        queryInFlight = unconsumedBytes == 0 || (unconsumedBytes < UNCONSUMED_BYTES_MAX && !allUnconsumed.isFull());
         if (!queryInFlight) {
             return;
         }
@@ -139,8 +158,6 @@ final class EventStream {
         querySentTick = tick;
         sourceLagsSinceTick = -1;
         sourceSwitchCount = 0;
-        Arrays.fill(replies, null);
-        setSourceBatches(List.of());
         if (!replicas.isConnected(sourceReplica)) {
             sourceReplica = nextSource();
         }
@@ -161,6 +178,32 @@ final class EventStream {
         sourceMarks = received.stream()
                 .map(link -> new ChainMark(link.lastPosition(), link.digest()))
                 .toList();
+        batchesBytes = received.stream()
+                .mapToLong(link ->
+                        EventChain.encodedSize(link.events()) + (link.events().size() + 1L) * ITEM_OVERHEAD_BYTES)
+                .sum();
+    }
+
+    long advancedTick() {
+        return advancedTick;
+    }
+
+    /** Returns the memory that a replica's unconfirmed reply occupies. */
+    long bufferedBytes(int replica) {
+        Events reply = replies[replica];
+        long replyBytes = reply == null
+                ? 0
+                : reply.content().map(Bytes::size).orElse(0)
+                        + (long) reply.marks().size() * ITEM_OVERHEAD_BYTES;
+        return replyBytes + (batchesSender == replica ? batchesBytes : 0);
+    }
+
+    /** Treats a replica's reply as lost, so that the query is repeated later. */
+    void discardReply(int replica) {
+        replies[replica] = null;
+        if (batchesSender == replica) {
+            setSourceBatches(List.of());
+        }
     }
 
     void onReplicaConnected(int replica, Effects out) {
@@ -180,10 +223,19 @@ final class EventStream {
 
     /** Records that the application has consumed events, and resumes querying if backpressure has ended. */
     void onEventsConsumed(long bytes, long tick, Effects out) {
-        unconsumedBytes -= bytes;
+        addUnconsumed(-bytes);
         if (!queryInFlight && !deliveredUpTo.equals(Place.NOW)) {
             sendQuery(lowestHorizonSeq(), tick, out);
         }
+    }
+
+    private void addUnconsumed(long bytes) {
+        unconsumedBytes += bytes;
+        allUnconsumed.add(bytes);
+    }
+
+    void onRemoved() {
+        addUnconsumed(-unconsumedBytes);
     }
 
     void tick(long tick, Effects out) {
@@ -233,6 +285,7 @@ final class EventStream {
         replies[from] = reply;
         // Events from a previous source are usable too, because it may only have been slow.
         if (reply.content().isPresent() && (from == sourceReplica || sourceBatches.isEmpty())) {
+            batchesSender = from;
             try {
                 setSourceBatches(EventChain.decodeLinks(reply.content().get()));
             } catch (MalformedMessage e) {
@@ -328,13 +381,21 @@ final class EventStream {
     }
 
     /** Delivers the confirmed events and queries for the following ones. */
-    private void deliverUpTo(Place place, long tick, Effects out) {
-        for (BatchEvents link : sourceBatches) {
-            if (link.lastPosition().compareTo(place) <= 0) {
-                unconsumedBytes += EventChain.encodedSize(link.events());
-                out.add(new Effect.DeliverEvents(ticket, link.events()));
+    private void deliverUpTo(Place confirmed, long tick, Effects out) {
+        Place place = confirmed;
+        for (int i = 0;
+                i < sourceBatches.size() && sourceMarks.get(i).position().compareTo(place) <= 0;
+                i++) {
+            if (i > 0 && allUnconsumed.isFull()) {
+                // The next query fetches the remaining batches again.
+                place = sourceMarks.get(i - 1).position();
+                break;
             }
+            List<Emitted> events = sourceBatches.get(i).events();
+            addUnconsumed(EventChain.encodedSize(events));
+            out.add(new Effect.DeliverEvents(ticket, events));
         }
+        advancedTick = tick;
         deliveredUpTo = place;
         reportReachedHorizon(out);
         sendQuery(lowestHorizonSeq(), tick, out);
@@ -372,6 +433,10 @@ final class EventStream {
 
     /** Handles the first or a refined result of a horizon query. */
     void onCommitHorizon(CommitHorizon.Query query, long tick, Effects out) {
+        if (!query.isHeartbeat && lastReachedQuery >= firstHorizonQuery && queryBySyncTicket.isEmpty()) {
+            // The query serves a different subscription. Reaching its horizon would cost this one a round of messages.
+            return;
+        }
         if (!startPosition.equals(Place.NOW)
                 && query.number >= firstHorizonQuery
                 && startPosition.seq() > query.horizonSeq()) {

@@ -7,6 +7,8 @@ import io.pbft.client.core.Ignored;
 import io.pbft.client.core.Input;
 import io.pbft.client.core.ReplicaTracker;
 import io.pbft.protocol.message.client.Events;
+import java.util.ArrayList;
+import java.util.Comparator;
 import java.util.List;
 import java.util.Optional;
 import java.util.TreeMap;
@@ -19,6 +21,11 @@ public final class Subscriptions {
     private final CommitHorizon horizon;
     private final TreeMap<Long, EventStream> byTicket = new TreeMap<>();
     private final TreeMap<Long, EventStream> byId = new TreeMap<>();
+    private final UnconsumedEvents unconsumed = new UnconsumedEvents();
+
+    /** For each replica, the bytes of its replies that were buffered since they were last trimmed. */
+    private final TreeMap<Integer, Long> newReplyBytes = new TreeMap<>();
+
     private long lastId;
     private long tick;
 
@@ -41,7 +48,7 @@ public final class Subscriptions {
         if (input instanceof Input.Subscribe follow) {
             lastId++;
             int source = (int) Math.floorMod(lastId, (long) replicas.idLimit());
-            EventStream stream = new EventStream(follow, lastId, source, config, replicas);
+            EventStream stream = new EventStream(follow, lastId, source, config, replicas, unconsumed);
             byTicket.put(stream.ticket, stream);
             byId.put(stream.id, stream);
             stream.begin(tick, out);
@@ -65,6 +72,7 @@ public final class Subscriptions {
     private void remove(EventStream stream) {
         byTicket.remove(stream.ticket);
         byId.remove(stream.id);
+        stream.onRemoved();
     }
 
     public Optional<Ignored> onEvents(int from, Events reply, Effects out) {
@@ -92,7 +100,31 @@ public final class Subscriptions {
         if (stream.hasEnded()) {
             remove(stream);
         }
+        if (ignored.isEmpty()) {
+            limitBufferedReplies(from, stream.bufferedBytes(from));
+        }
         return ignored;
+    }
+
+    /**
+     * Limits the unconfirmed replies of one replica, which could otherwise send a megabyte for every subscription. All
+     * replicas' replies are retained for the streams that have waited longest, so those always advance.
+     */
+    private void limitBufferedReplies(int replica, long addedBytes) {
+        long half = config.get().bufferedBytesMax() / 2;
+        if (newReplyBytes.merge(replica, addedBytes, Long::sum) <= half) {
+            return;
+        }
+        newReplyBytes.remove(replica);
+        List<EventStream> streams = new ArrayList<>(byTicket.values());
+        streams.sort(Comparator.comparingLong(EventStream::advancedTick));
+        long retained = 0;
+        for (EventStream stream : streams) {
+            if (retained > half && stream.bufferedBytes(replica) > 0) {
+                stream.discardReply(replica);
+            }
+            retained += stream.bufferedBytes(replica);
+        }
     }
 
     public void tick(long now, Effects out) {

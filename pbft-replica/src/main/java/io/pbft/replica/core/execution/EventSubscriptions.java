@@ -27,12 +27,17 @@ import java.util.Collections;
 import java.util.Comparator;
 import java.util.List;
 import java.util.Optional;
+import java.util.Set;
 import java.util.TreeMap;
+import java.util.TreeSet;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Answers FOLLOW requests. A request waits here until there is something to report and is discarded with its response, so
- * a replica stores no subscriber's position. NOT thread-safe.
+ * Answers FOLLOW requests. A request waits here until there is something to report, and is answered once. The replica then
+ * remembers only its prefix, so that the {@link PrefixIndex} also serves the subscriber's next request. NOT thread-safe.
+ *
+ * <p>Memory is limited per client and in total. A new request displaces the one that arrived first, which usually belongs to
+ * a closed subscription. Otherwise its client resends it, so too many subscriptions degrade to polling instead of starving.
  *
  * <p>Searching the event log runs on the core thread, so it is metered even if it finds nothing. Clients take turns, one
  * request each, within a quota per client and a quota for all clients. One turn searches at most {@link #SCAN_BYTES_MAX}
@@ -40,10 +45,13 @@ import org.jspecify.annotations.Nullable;
  * position.
  */
 public final class EventSubscriptions {
-    /** The maximum number of waiting requests per client, and in total. */
-    static final int PENDING_PER_CLIENT_MAX = 64;
+    /** The memory for the requests of one client, and of all clients. Processes that share a key count as one client. */
+    static final int CLIENT_BYTES_MAX = 8 << 20;
 
-    static final int PENDING_REQUESTS_MAX = 4_096;
+    static final int TOTAL_BYTES_MAX = 32 << 20;
+
+    /** The memory that a request and its index entry occupy, apart from its prefix and key limit. */
+    static final int REQUEST_OVERHEAD_BYTES = 1 << 10;
 
     /** A request expires after this long. A client that is still interested has resent it by then. */
     static final int EXPIRY_MILLIS = 10_000;
@@ -54,18 +62,29 @@ public final class EventSubscriptions {
     public static final int SHARED_QUOTA_SCALE = 4;
 
     /** The charge, in bytes, for checking a request and for matching one event against its prefix. */
-    private static final int CHECK_COST = 128;
+    private static final int CHECK_COST = 1 << 10;
 
     private static final int MATCH_COST = 8;
 
     /** The only account of {@link #sharedQuota}. */
     private static final int SHARED_ACCOUNT = 0;
 
-    private static final class PendingRequest {
+    private static final class PendingRequest implements Comparable<PendingRequest> {
+        final Client client;
+        final PrefixIndex<PendingRequest>.Entry indexEntry;
         FollowRequest request;
+
+        /** Whether {@link #request} still needs a response. */
+        boolean open;
+
+        /** The key in {@link Client#requestsByArrival}. */
+        long arrival;
 
         /** The request is not answered before this sequence number is executed. */
         long notBeforeSeq;
+
+        /** The sequence number at which a waiting request is checked even without events. */
+        long wakeSeq;
 
         long receivedTick;
 
@@ -77,16 +96,26 @@ public final class EventSubscriptions {
         /** Whether it is in {@link Client#uncheckedRequests}. */
         boolean queued;
 
-        PendingRequest(FollowRequest request) {
+        PendingRequest(Client client, PrefixIndex<PendingRequest>.Entry indexEntry, FollowRequest request) {
+            this.client = client;
+            this.indexEntry = indexEntry;
             this.request = request;
+        }
+
+        @Override
+        public int compareTo(PendingRequest other) {
+            int byClient = Integer.compare(client.id, other.client.id);
+            return byClient != 0 ? byClient : Long.compare(request.id(), other.request.id());
         }
     }
 
     private static final class Client {
         final int id;
         final TreeMap<Long, PendingRequest> requestsById = new TreeMap<>();
+        final TreeMap<Long, PendingRequest> requestsByArrival = new TreeMap<>();
+        long bytes;
 
-        /** Requests that were not checked since they arrived or since the last batch was executed. */
+        /** Requests that were not checked since they arrived, or since a batch that concerns them was executed. */
         final ArrayDeque<PendingRequest> uncheckedRequests = new ArrayDeque<>();
 
         /** Whether it is in {@link EventSubscriptions#scheduledClients} or {@link EventSubscriptions#throttledClients}. */
@@ -95,6 +124,10 @@ public final class EventSubscriptions {
         Client(int id) {
             this.id = id;
         }
+
+        PendingRequest oldestRequest() {
+            return requestsByArrival.firstEntry().getValue();
+        }
     }
 
     private final ReplicaState state;
@@ -102,7 +135,7 @@ public final class EventSubscriptions {
     private final ResponseQuota clientQuota;
     private final ResponseQuota sharedQuota;
 
-    /** Clients with at least one waiting request. */
+    /** Clients with at least one request. */
     private final TreeMap<Integer, Client> clients = new TreeMap<>();
 
     private final ArrayDeque<Client> scheduledClients = new ArrayDeque<>();
@@ -110,10 +143,20 @@ public final class EventSubscriptions {
     /** Clients that have used up their quota. They get their next turn after a tick. */
     private final List<Client> throttledClients = new ArrayList<>();
 
-    private int waitingCount;
+    private final PrefixIndex<PendingRequest> index = new PrefixIndex<>();
 
-    /** The last executed sequence number when all waiting requests were last queued. */
-    private long lastRequeueSeq;
+    /** The open requests that are not queued, by the sequence number that they wait for. They also wait in the index. */
+    private final TreeSet<PendingRequest> waitingBySeq =
+            new TreeSet<>(Comparator.comparingLong((PendingRequest pending) -> pending.wakeSeq)
+                    .thenComparing(Comparator.naturalOrder()));
+
+    private long totalBytes;
+    private long lastArrival;
+
+    /** The state that the index reflects: the last executed sequence number, and the log's load count or -1. */
+    private long indexedSeq;
+
+    private long indexedLoadCount = -1;
 
     public EventSubscriptions(ReplicaState state, Registry registry) {
         this.state = state;
@@ -142,52 +185,92 @@ public final class EventSubscriptions {
             state.countIgnored(IgnoreReason.FOLLOW_ACROSS_ERA_BOUNDARY);
             return;
         }
-        int ownCount = pendingCount(client.index());
-        Client known = clients.get(client.index());
-        boolean isNew = known == null || !known.requestsById.containsKey(subscribe.id());
-        if (isNew
-                && (ownCount >= PENDING_PER_CLIENT_MAX
-                        || (waitingCount >= PENDING_REQUESTS_MAX && !evictFromLargestClient(ownCount)))) {
+        queueAffectedRequests();
+        PendingRequest pending = findOrAdmit(client.index(), subscribe);
+        if (pending == null) {
             state.countIgnored(IgnoreReason.FOLLOW_QUEUE_FULL);
             return;
         }
-        Client owner = clients.computeIfAbsent(client.index(), Client::new);
-        PendingRequest pending =
-                owner.requestsById.computeIfAbsent(subscribe.id(), id -> new PendingRequest(subscribe));
-        waitingCount += isNew ? 1 : 0;
+        enqueue(pending);
         // A repeated request keeps the notBeforeSeq of its first arrival. If every retransmission raised it, a slow
         // replica in a busy cluster might never catch up with it, and would never respond.
-        if (isNew || !pending.request.equals(subscribe)) {
+        if (!pending.open || !pending.request.equals(subscribe)) {
             CheckpointCertificate installing = state.transferTarget();
+            if (subscribe.after().compareTo(pending.request.after()) < 0) {
+                pending.searchedUpToSeq = 0;
+            }
             pending.request = subscribe;
-            pending.searchedUpToSeq = 0;
+            pending.open = true;
             pending.notBeforeSeq = subscribe.upToDate()
                     ? Math.max(state.log.highestCommitSentSeq(), installing == null ? 0 : installing.seq())
                     : 0;
         }
         pending.receivedTick = state.currentTick();
-        enqueue(owner, pending);
+        pending.client.requestsByArrival.remove(pending.arrival);
+        pending.arrival = ++lastArrival;
+        pending.client.requestsByArrival.put(pending.arrival, pending);
     }
 
-    /** Returns the number of unanswered requests from a client. */
-    int pendingCount(int client) {
+    /** Returns the record of the request's subscription, or null if there is no memory for a new one. */
+    private @Nullable PendingRequest findOrAdmit(int clientId, FollowRequest subscribe) {
+        Client known = clients.get(clientId);
+        PendingRequest pending = known == null ? null : known.requestsById.get(subscribe.id());
+        if (pending != null) {
+            if (pending.request.prefix().equals(subscribe.prefix())
+                    && pending.request.keyLimit().equals(subscribe.keyLimit())) {
+                return pending;
+            }
+            remove(pending);
+        }
+        Client owner = clients.getOrDefault(clientId, new Client(clientId));
+        int bytes = memoryBytes(subscribe);
+        while (owner.bytes + bytes > CLIENT_BYTES_MAX || totalBytes + bytes > TOTAL_BYTES_MAX) {
+            // The largest client pays, so that a few greedy clients cannot lock out the rest.
+            Client victim = owner.bytes + bytes > CLIENT_BYTES_MAX
+                    ? owner
+                    : Collections.max(clients.values(), Comparator.comparingLong(client -> client.bytes));
+            if (victim == owner && owner.oldestRequest().queued) {
+                // A throttled client would otherwise displace its requests before their turn.
+                return null;
+            }
+            remove(victim.oldestRequest());
+        }
+        pending = new PendingRequest(owner, index.acquire(subscribe.prefix()), subscribe);
+        clients.put(clientId, owner);
+        owner.requestsById.put(subscribe.id(), pending);
+        owner.bytes += bytes;
+        totalBytes += bytes;
+        return pending;
+    }
+
+    private static int memoryBytes(FollowRequest request) {
+        return REQUEST_OVERHEAD_BYTES
+                + request.prefix().size()
+                + request.keyLimit().size();
+    }
+
+    /** Returns the number of stored requests of a client. */
+    int storedCount(int client) {
         Client known = clients.get(client);
         return known == null ? 0 : known.requestsById.size();
     }
 
-    /** Evicts a request of the client that has the most, so that a few greedy clients cannot lock out the rest. */
-    private boolean evictFromLargestClient(int ownCount) {
-        Client victim =
-                Collections.max(clients.values(), Comparator.comparingInt(client -> client.requestsById.size()));
-        if (victim.requestsById.size() <= ownCount + 1) {
-            return false;
-        }
-        remove(victim, victim.requestsById.firstEntry().getValue());
-        return true;
+    private void startWaiting(PendingRequest pending) {
+        pending.wakeSeq =
+                state.lastExecuted() < pending.notBeforeSeq ? pending.notBeforeSeq : pending.request.untilSeq();
+        waitingBySeq.add(pending);
+        pending.indexEntry.waiting.add(pending);
     }
 
-    private void enqueue(Client client, PendingRequest pending) {
+    private void stopWaiting(PendingRequest pending) {
+        waitingBySeq.remove(pending);
+        pending.indexEntry.waiting.remove(pending);
+    }
+
+    private void enqueue(PendingRequest pending) {
+        Client client = pending.client;
         if (!pending.queued) {
+            stopWaiting(pending);
             pending.queued = true;
             client.uncheckedRequests.add(pending);
         }
@@ -197,9 +280,14 @@ public final class EventSubscriptions {
         }
     }
 
-    private void remove(Client client, PendingRequest pending) {
+    private void remove(PendingRequest pending) {
+        Client client = pending.client;
         client.requestsById.remove(pending.request.id());
-        waitingCount--;
+        client.requestsByArrival.remove(pending.arrival);
+        client.bytes -= memoryBytes(pending.request);
+        totalBytes -= memoryBytes(pending.request);
+        stopWaiting(pending);
+        pending.indexEntry.release();
         if (pending.queued) {
             client.uncheckedRequests.remove(pending);
         }
@@ -214,10 +302,8 @@ public final class EventSubscriptions {
         }
         long expiryTicks = state.toTicks(EXPIRY_MILLIS);
         for (Client client : List.copyOf(clients.values())) {
-            for (PendingRequest pending : List.copyOf(client.requestsById.values())) {
-                if (state.currentTick() - pending.receivedTick >= expiryTicks) {
-                    remove(client, pending);
-                }
+            while (client.bytes > 0 && state.currentTick() - client.oldestRequest().receivedTick >= expiryTicks) {
+                remove(client.oldestRequest());
             }
         }
         scheduledClients.addAll(throttledClients);
@@ -227,14 +313,9 @@ public final class EventSubscriptions {
 
     /** Answers the requests that the quotas allow. Answers none during a state transfer, as the old state may be wrong. */
     public void sendResponses(Effects out) {
+        queueAffectedRequests();
         if (state.isTransferringState()) {
-            lastRequeueSeq = -1;
             return;
-        }
-        if (lastRequeueSeq != state.lastExecuted()) {
-            lastRequeueSeq = state.lastExecuted();
-            clients.values()
-                    .forEach(client -> client.requestsById.values().forEach(pending -> enqueue(client, pending)));
         }
         while (!scheduledClients.isEmpty() && sharedQuota.hasCapacity(SHARED_ACCOUNT)) {
             Client client = scheduledClients.remove();
@@ -254,21 +335,50 @@ public final class EventSubscriptions {
         }
     }
 
+    /** Queues the waiting requests that new batches concern. All other requests cost nothing until they are resent. */
+    private void queueAffectedRequests() {
+        if (state.isTransferringState()) {
+            indexedLoadCount = -1;
+            return;
+        }
+        boolean reloaded = indexedLoadCount != state.eventLog.loadCount() || state.lastExecuted() < indexedSeq;
+        if (!reloaded && indexedSeq == state.lastExecuted()) {
+            return;
+        }
+        indexedLoadCount = state.eventLog.loadCount();
+        indexedSeq = state.lastExecuted();
+        Set<PendingRequest> affected =
+                reloaded ? index.restartAfter(indexedSeq) : index.advanceTo(indexedSeq, state.eventLog);
+        while (!waitingBySeq.isEmpty() && waitingBySeq.first().wakeSeq <= indexedSeq) {
+            affected.add(waitingBySeq.pollFirst());
+        }
+        for (Client client : clients.values()) {
+            if (!client.scheduled && !registry.maySendRequests(client.id)) {
+                client.requestsById.values().stream()
+                        .filter(pending -> pending.open)
+                        .forEach(affected::add);
+            }
+        }
+        affected.forEach(this::enqueue);
+    }
+
     private void respondIfReady(Client client, PendingRequest pending, Effects out) {
         charge(client.id, CHECK_COST);
         Events reply;
         if (registry.maySendRequests(client.id)) {
             reply = buildResponse(client.id, pending);
             if (reply == null) {
+                startWaiting(pending);
                 return;
             }
+            pending.open = false;
         } else {
             // Only a revocation is final. A client that is unknown here may be registered by a later batch.
             reply = registry.isRevoked(client.id)
                     ? new Events(pending.request, Availability.REFUSED, Place.endOf(state.lastExecuted()))
                     : null;
+            remove(pending);
         }
-        remove(client, pending);
         if (reply != null) {
             out.add(new Effect.Send(NodeId.client(client.id), reply));
         }
@@ -336,7 +446,9 @@ public final class EventSubscriptions {
         long decodedBefore = state.eventLog.decodedBytes();
         long scanned = 0;
         long matched = 0;
-        for (List<Emitted> batch : state.eventLog.batchesFrom(Math.max(first, pending.searchedUpToSeq + 1))) {
+        for (List<Emitted> batch = nextBatch(pending, Math.max(first, pending.searchedUpToSeq + 1));
+                !batch.isEmpty();
+                batch = nextBatch(pending, batch.get(0).place().seq() + 1)) {
             matched += batch.size();
             List<Emitted> wanted = matchingEvents(batch, subscribe);
             List<Emitted> chainEvents =
@@ -368,6 +480,10 @@ public final class EventSubscriptions {
                 upTo,
                 marks,
                 subscribe.fullEvents() ? Optional.of(chain.content()) : Optional.empty());
+    }
+
+    private List<Emitted> nextBatch(PendingRequest pending, long fromSeq) {
+        return state.eventLog.firstBatchFrom(pending.indexEntry.firstCandidateFrom(fromSeq));
     }
 
     private static List<Emitted> matchingEvents(List<Emitted> batch, FollowRequest subscribe) {

@@ -126,7 +126,7 @@ public final class EventLog {
         return loadCount;
     }
 
-    /** The total bytes that {@link #batchesFrom} has decoded. A batch that is read twice in a row counts once. */
+    /** The total bytes that {@link #firstBatchFrom} has decoded. A batch that is read twice in a row counts once. */
     public long decodedBytes() {
         return decodedBytes;
     }
@@ -180,12 +180,11 @@ public final class EventLog {
         bytes += more;
     }
 
-    /** Returns the events from {@code seq} onward in order, grouped by batch. Batches without events are omitted. */
-    public Iterable<List<Emitted>> batchesFrom(long seq) {
+    /** Returns the events of the first batch from {@code seq} onward that has any, or an empty list. */
+    public List<Emitted> firstBatchFrom(long seq) {
         closeBatch();
-        return () -> batchRanges.tailMap(seq, true).entrySet().stream()
-                .map(this::decodeBatch)
-                .iterator();
+        Map.Entry<Long, BatchRange> batch = batchRanges.ceilingEntry(seq);
+        return batch == null ? List.of() : decodeBatch(batch);
     }
 
     private List<Emitted> decodeBatch(Map.Entry<Long, BatchRange> batch) {

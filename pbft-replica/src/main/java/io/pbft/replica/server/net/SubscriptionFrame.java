@@ -12,10 +12,18 @@ import java.util.OptionalLong;
 public final class SubscriptionFrame {
     private SubscriptionFrame() {}
 
-    /** Returns the ID that the response will carry, or empty for any other frame. */
-    public static OptionalLong subscriptionId(NodeId from, Bytes frame) {
+    /**
+     * Returns the key under which a connection remembers a subscription. A process counts its IDs up from a random value, so
+     * their upper half identifies it, and a connection needs only one key for any number of subscriptions.
+     */
+    static long routingKey(long subscriptionId) {
+        return subscriptionId >>> Integer.SIZE;
+    }
+
+    /** Returns the routing key of the response, or empty for any other frame. */
+    public static OptionalLong routingKey(NodeId from, Bytes frame) {
         return from.isClient() && frame.get(0) == MessageType.FOLLOW.code() && frame.size() > Long.BYTES
-                ? OptionalLong.of(frame.asReadOnlyBuffer().getLong(1))
+                ? OptionalLong.of(routingKey(frame.getLong(1)))
                 : OptionalLong.empty();
     }
 }

@@ -86,7 +86,7 @@ public final class TransportOutbox implements Outbox {
         Bytes frame = Codec.encodeShared(message);
         if (message instanceof Events events && !stopped) {
             // Other processes with the same key did not subscribe, and their builds may not know this message type.
-            sender.respond(to, events.id(), lane(message.type()), frame);
+            sender.respond(to, SubscriptionFrame.routingKey(events.id()), lane(message.type()), frame);
         } else {
             send(to, message.type(), frame);
         }

@@ -200,7 +200,7 @@ final class EraNetwork {
                 // may still need this replica's vote for the era boundary.
                 transport.stopDialling(from.peer());
             }
-            SubscriptionFrame.subscriptionId(from.peer(), frame).ifPresent(from::recordRequest);
+            SubscriptionFrame.routingKey(from.peer(), frame).ifPresent(from::recordRequest);
             verifiers.submit(from.peer(), frame, new ConnectionFlow(from));
         }
 

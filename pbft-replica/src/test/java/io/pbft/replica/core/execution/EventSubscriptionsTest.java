@@ -30,6 +30,9 @@ import org.junit.jupiter.api.Test;
 class EventSubscriptionsTest {
     private static final NodeId CLIENT = NodeId.client(5);
 
+    private static final String LONG_PREFIX = "p".repeat(4_096 - EventSubscriptions.REQUEST_OVERHEAD_BYTES);
+    private static final int LONG_REQUESTS_MAX = EventSubscriptions.CLIENT_BYTES_MAX / 4_096;
+
     private CoreHarness world = new CoreHarness(4, CoreHarness.PARAMETERS.withEventBytesMax(1 << 20));
     private long number = 1;
 
@@ -100,18 +103,20 @@ class EventSubscriptionsTest {
     /** Clients that use their full limit must not lock out a new client. */
     @Test
     void clientWithMostRequestsIsEvictedFirst() {
-        int greedy = EventSubscriptions.PENDING_REQUESTS_MAX / EventSubscriptions.PENDING_PER_CLIENT_MAX;
+        int greedy = EventSubscriptions.TOTAL_BYTES_MAX / EventSubscriptions.CLIENT_BYTES_MAX;
         ReplicaState state = CoreHarness.newState(world.config(0), Recovered.nothing());
         EventSubscriptions followers = new EventSubscriptions(state, (Registry) state.registry);
         for (int client = 0; client < greedy; client++) {
-            for (int id = 0; id < EventSubscriptions.PENDING_PER_CLIENT_MAX; id++) {
-                followers.onSubscribe(NodeId.client(client), after(id, Place.START, "", Long.MAX_VALUE));
+            for (int id = 0; id < 2 * LONG_REQUESTS_MAX; id++) {
+                followers.onSubscribe(NodeId.client(client), after(id, Place.START, LONG_PREFIX, Long.MAX_VALUE));
             }
+            assertThat(followers.storedCount(client)).isEqualTo(LONG_REQUESTS_MAX);
         }
-        assertThat(followers.pendingCount(greedy)).isZero();
-        followers.onSubscribe(NodeId.client(greedy), after(1, Place.START, "", Long.MAX_VALUE));
-        assertThat(followers.pendingCount(greedy)).isEqualTo(1);
-        assertThat(followers.pendingCount(0)).isEqualTo(EventSubscriptions.PENDING_PER_CLIENT_MAX - 1);
+        for (int id = 0; id < 100 * greedy; id++) {
+            followers.onSubscribe(NodeId.client(greedy), after(id, Place.START, LONG_PREFIX, Long.MAX_VALUE));
+        }
+        assertThat(followers.storedCount(greedy)).isEqualTo(100 * greedy);
+        assertThat(followers.storedCount(0)).isEqualTo(LONG_REQUESTS_MAX - 100);
     }
 
     @Test
@@ -213,11 +218,14 @@ class EventSubscriptionsTest {
     }
 
     @Test
-    void waitingRequestsAreLimitedPerClient() {
-        for (int id = 0; id <= EventSubscriptions.PENDING_PER_CLIENT_MAX; id++) {
-            ask(1, after(id, Place.START, "", Long.MAX_VALUE));
+    void requestBeyondTheLimitDisplacesTheOldestWhichIsAnsweredWhenResent() {
+        for (int id = 0; id <= LONG_REQUESTS_MAX; id++) {
+            ask(1, after(id, Place.START, LONG_PREFIX, 1));
         }
-        run("tell a");
-        assertThat(answers(1)).hasSize(EventSubscriptions.PENDING_PER_CLIENT_MAX);
+        run("nothing");
+        world.tick(1);
+        assertThat(answers(1)).hasSize(LONG_REQUESTS_MAX).noneMatch(answer -> answer.id() == 0);
+        ask(1, after(0, Place.START, LONG_PREFIX, 1));
+        assertThat(answers(1).get(LONG_REQUESTS_MAX).id()).isZero();
     }
 }

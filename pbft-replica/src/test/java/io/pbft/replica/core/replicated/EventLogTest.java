@@ -59,7 +59,11 @@ class EventLogTest {
 
     private static List<Emitted> all(EventLog log) {
         List<Emitted> all = new ArrayList<>();
-        log.batchesFrom(0).forEach(all::addAll);
+        for (List<Emitted> batch = log.firstBatchFrom(0);
+                !batch.isEmpty();
+                batch = log.firstBatchFrom(batch.get(0).place().seq() + 1)) {
+            all.addAll(batch);
+        }
         return all;
     }
 
@@ -70,7 +74,7 @@ class EventLogTest {
         assertThat(all(log))
                 .extracting(Emitted::place)
                 .containsExactly(new Place(2, 0), new Place(2, 1), new Place(5, 0));
-        assertThat(log.batchesFrom(3)).hasSize(1);
+        assertThat(log.firstBatchFrom(3)).extracting(Emitted::place).containsExactly(new Place(5, 0));
     }
 
     @Test
