@@ -29,7 +29,7 @@
     <dependency><groupId>io.pbft</groupId><artifactId>pbft-support</artifactId></dependency>
     <dependency><groupId>io.pbft</groupId><artifactId>pbft-gateway</artifactId></dependency>
     <dependency><groupId>io.pbft</groupId><artifactId>pbft-audit</artifactId></dependency>
-    <!-- The projects of "pbft service new" build and test against pbft.jar alone. -->
+    <!-- "pbft service new" copies this library into each project, and applications test against pbft.jar. -->
     <dependency><groupId>io.pbft</groupId><artifactId>pbft-testing</artifactId><scope>runtime</scope></dependency>
     <dependency><groupId>info.picocli</groupId><artifactId>picocli</artifactId></dependency>
     <dependency><groupId>com.fasterxml.jackson.core</groupId><artifactId>jackson-databind</artifactId></dependency>
@@ -73,6 +73,30 @@
             <configuration>
               <outputDirectory>${project.build.outputDirectory}/META-INF/licences</outputDirectory>
               <resources><resource><directory>${maven.multiModuleProjectDirectory}/dist/src/licences</directory></resource></resources>
+            </configuration>
+          </execution>
+        </executions>
+      </plugin>
+      <!-- "pbft service new" writes these jars and POMs into each project. -->
+      <plugin>
+        <groupId>org.apache.maven.plugins</groupId>
+        <artifactId>maven-dependency-plugin</artifactId>
+        <version>3.9.0</version>
+        <executions>
+          <execution>
+            <id>starter</id>
+            <phase>prepare-package</phase>
+            <goals><goal>copy</goal><goal>copy-dependencies</goal></goals>
+            <configuration>
+              <outputDirectory>${project.build.outputDirectory}/META-INF/starter</outputDirectory>
+              <overWriteReleases>true</overWriteReleases>
+              <overWriteSnapshots>true</overWriteSnapshots>
+              <artifactItems>
+                <item><groupId>io.pbft</groupId><artifactId>pbft-parent</artifactId><version>${project.version}</version><type>pom</type></item>
+              </artifactItems>
+              <includeGroupIds>io.pbft</includeGroupIds>
+              <excludeArtifactIds>pbft-audit,pbft-etcd,pbft-gateway,pbft-guest,pbft-support,pbft-zookeeper</excludeArtifactIds>
+              <copyPom>true</copyPom>
             </configuration>
           </execution>
         </executions>

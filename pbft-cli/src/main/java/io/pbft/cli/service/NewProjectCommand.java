@@ -3,7 +3,6 @@ package io.pbft.cli.service;
 import io.pbft.crypto.Digest;
 import io.pbft.crypto.io.DurableFiles;
 import io.pbft.protocol.service.JarVersion;
-import io.pbft.replica.service.TypedService;
 import io.pbft.support.CliException;
 import io.pbft.support.Exit;
 import java.io.IOException;
@@ -11,7 +10,6 @@ import java.io.InputStream;
 import java.io.PrintWriter;
 import java.lang.module.ModuleDescriptor;
 import java.net.URISyntaxException;
-import java.net.URL;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.LinkOption;
@@ -34,7 +32,7 @@ import picocli.CommandLine.Spec;
         name = "new",
         description = {
             "Create a Maven project with a small service and its tests.",
-            "The project builds against lib/pbft.jar, a copy of this program that Git ignores."
+            "Its directory lib is a Maven repository with the libraries of this release."
                     + " The command changes nothing if one of the project's files exists."
         },
         footer = {"Examples:", "  pbft service new notes", "  pbft service new bank . --package com.acme.bank"})
@@ -70,13 +68,8 @@ public final class NewProjectCommand implements Callable<Integer> {
             byte[] content = render(file.getValue());
             files.put(root.resolve(file.getKey()), out -> out.write(content));
         }
-        Path library = root.resolve("lib/pbft.jar");
-        URL program = locationOf(NewProjectCommand.class);
-        // Only the executable jar contains all modules.
-        if (program.toURI().equals(locationOf(TypedService.class).toURI())) {
-            Path jar = Path.of(program.toURI());
-            files.put(library, out -> Files.copy(jar, out));
-        }
+        Map<String, byte[]> libraries = StarterLibraries.byPath(version());
+        libraries.forEach((path, content) -> files.put(root.resolve("lib").resolve(path), out -> out.write(content)));
         files.keySet().forEach(NewProjectCommand::requireFree);
         for (Map.Entry<Path, DurableFiles.Content> file : files.entrySet()) {
             DurableFiles.createDirectories(
@@ -84,8 +77,9 @@ public final class NewProjectCommand implements Callable<Integer> {
             DurableFiles.create(file.getKey(), file.getValue());
         }
         PrintWriter err = spec.commandLine().getErr();
-        if (!files.containsKey(library)) {
-            err.println("Note: This program does not run from pbft.jar. Copy that file to " + library + ".");
+        if (libraries.isEmpty()) {
+            err.println("Note: This program does not run from pbft.jar, so the project lacks pbft's libraries."
+                    + " Run mvn install in a checkout of pbft.");
         }
         err.println("Created the service " + name + " in " + root + ". To test it and run it on four replicas:");
         err.println("  mvn -f " + root.resolve("pom.xml") + " verify");
@@ -121,6 +115,8 @@ public final class NewProjectCommand implements Callable<Integer> {
         return Map.ofEntries(
                 Map.entry("pom.xml", "pom.xml"),
                 Map.entry(".gitignore", "gitignore"),
+                Map.entry(".mvn/maven.config", "maven.config"),
+                Map.entry("src/test/resources/logback-test.xml", "logback"),
                 Map.entry("src/main/java/" + folder + classPrefix() + "Api.java", "api"),
                 Map.entry("src/main/java/" + folder + classPrefix() + "Service.java", "service"),
                 Map.entry("src/main/resources/META-INF/services/io.pbft.replica.service.ServiceProvider", "provider"),
@@ -138,20 +134,19 @@ public final class NewProjectCommand implements Callable<Integer> {
     }
 
     private byte[] render(String template) throws IOException {
-        String version = NewProjectCommand.class.getPackage().getImplementationVersion();
         try (InputStream in = NewProjectCommand.class.getResourceAsStream("starter/" + template + ".template")) {
             return new String(Objects.requireNonNull(in).readAllBytes(), StandardCharsets.UTF_8)
                     .replace("@NAME@", name)
                     .replace("@PACKAGE@", packageName)
                     .replace("@CLASS@", classPrefix() + "Service")
                     .replace("@API@", classPrefix() + "Api")
-                    .replace("@VERSION@", Objects.requireNonNullElse(version, "unknown"))
+                    .replace("@VERSION@", version())
                     .getBytes(StandardCharsets.UTF_8);
         }
     }
 
-    private static URL locationOf(Class<?> type) {
-        return type.getProtectionDomain().getCodeSource().getLocation();
+    private static String version() {
+        return Objects.requireNonNullElse(NewProjectCommand.class.getPackage().getImplementationVersion(), "unknown");
     }
 
     /** Rejects a file that exists, or that has a file in the place of one of its directories. */

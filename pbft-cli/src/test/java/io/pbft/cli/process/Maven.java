@@ -1,18 +1,33 @@
 package io.pbft.cli.process;
 
+import java.io.IOException;
+import java.nio.file.Files;
 import java.nio.file.Path;
 
-/** Runs the Maven of this build offline, so that a test downloads nothing into the user's repository. */
+/** Runs the Maven of this build as on a fresh machine, but offline, and without a change to the user's repository. */
 final class Maven {
     private Maven() {}
 
-    /** Returns the start of a shell command. The build has already resolved the plugins, if their versions are the same. */
-    static String command() {
+    /**
+     * Returns the start of a shell command. The user's repository stands in for Maven Central, so a project can use only the
+     * versions that this build has resolved.
+     */
+    static String withEmptyRepository(Path temp) throws IOException {
         String home = System.getProperty("maven.home");
-        String repository = System.getProperty("localRepository");
+        String central = System.getProperty("localRepository", System.getProperty("user.home") + "/.m2/repository");
+        Path settings = Files.writeString(
+                temp.resolve("settings.xml"),
+                """
+                <settings>
+                  <localRepository>%s</localRepository>
+                  <mirrors><mirror><id>copy</id><mirrorOf>central</mirrorOf><url>%s</url></mirror></mirrors>
+                </settings>
+                """
+                        .formatted(temp.resolve("repository"), Path.of(central).toUri()));
         return "JAVA_HOME='" + System.getProperty("java.home") + "' '"
                 + (home == null ? "mvn" : Path.of(home, "bin", "mvn"))
-                + "' -B -o -DargLine=-XX:TieredStopAtLevel=1 "
-                + (repository == null ? "" : "'-Dmaven.repo.local=" + repository + "' ");
+                + "' -B -ntp -o -DargLine=-XX:TieredStopAtLevel=1 -s '" + settings + "' "
+                // A local repository need not keep checksums, and Maven would print a stack trace for each missing one.
+                + "-Dorg.slf4j.simpleLogger.log.org.eclipse.aether=error ";
     }
 }

@@ -35,6 +35,7 @@ class StarterProjectIT {
         assertThat(build.out())
                 .containsPattern("Tests run: 2, Failures: 0, Errors: 0, Skipped: 0.*LandRegistryServiceTest")
                 .containsPattern("Tests run: 1, Failures: 0, Errors: 0, Skipped: 0.*SimulationIT");
+        assertThat(build.out()).doesNotContain("SLF4J(W)", "systemPath");
         assertThat(first.resolve("pom.xml")).content().doesNotContain(temp.toString());
         runAsTheReadmeShows(first);
 
@@ -55,14 +56,15 @@ class StarterProjectIT {
     }
 
     @Test
-    void missingPbftAndFailingTestFailTheBuild() throws Exception {
+    void serviceCannotUseTheReplicaAndAFailingTestFailsTheBuild() throws Exception {
         Path project = create("project");
-        Path moved = Files.move(project.resolve("lib/pbft.jar"), temp.resolve("pbft.jar"));
+        Path stray = Files.writeString(
+                project.resolve("src/main/java/Stray.java"), "class Stray { io.pbft.replica.server.ReplicaServer r; }");
         PbftProcess.Result build = maven(project, ":", "verify");
         assertThat(build.exit()).isOne();
-        assertThat(build.out()).contains("Cannot find pbft. Copy the pbft.jar of release 0.");
+        assertThat(build.out()).contains("package io.pbft.replica.server does not exist");
 
-        Files.move(moved, project.resolve("lib/pbft.jar"));
+        Files.delete(stray);
         replace(project.resolve("src/main/java/com/example/LandRegistryService.java"), "NOTES.insert", "NOTES.put");
         build = maven(project, ":", "verify");
         assertThat(build.exit()).isOne();
@@ -106,26 +108,13 @@ class StarterProjectIT {
         return project;
     }
 
-    /** Adds Logback and its dependency SLF4J, in the versions that this build has resolved. */
+    /** Turns Logback and SLF4J into libraries of the service. */
     private static Path withLibrary(Path project) throws IOException {
-        replace(
-                project.resolve("pom.xml"),
-                "</dependencies>",
-                dependency("ch.qos.logback", "logback-classic", "logback")
-                        + dependency("org.slf4j", "slf4j-api", "slf4j") + "</dependencies>");
+        Path pom = project.resolve("pom.xml");
+        String scopes = "(?s)(<artifactId>(?:logback-classic|slf4j-api).*?)<scope>\\w+</scope>";
+        Files.writeString(pom, Files.readString(pom).replaceAll(scopes, "$1"));
         Files.writeString(project.resolve("src/main/resources/" + SERVICES), "com.example.Initializer\n");
         return project;
-    }
-
-    private static String dependency(String group, String artifact, String property) throws IOException {
-        String version = Pattern.compile("<" + property + "\\.version>([^<]+)")
-                .matcher(Files.readString(Path.of("..", "pom.xml")))
-                .results()
-                .findFirst()
-                .orElseThrow()
-                .group(1);
-        return "<dependency><groupId>%s</groupId><artifactId>%s</artifactId><version>%s</version></dependency>"
-                .formatted(group, artifact, version);
     }
 
     private static void replace(Path file, String old, String replacement) throws IOException {
@@ -136,9 +125,9 @@ class StarterProjectIT {
         return new String(jar.getInputStream(jar.getEntry(entry)).readAllBytes(), UTF_8);
     }
 
-    private static PbftProcess.Result maven(Path project, String setUp, String arguments) throws Exception {
+    private PbftProcess.Result maven(Path project, String setUp, String arguments) throws Exception {
         try (PbftProcess process =
-                PbftProcess.shell(setUp + "; cd '" + project + "' && " + Maven.command() + arguments)) {
+                PbftProcess.shell(setUp + "; cd '" + project + "' && " + Maven.withEmptyRepository(temp) + arguments)) {
             return process.result();
         }
     }

@@ -93,7 +93,7 @@ class TutorialIT {
     void firstServiceTutorialWorksAsWritten(@TempDir Path temp) throws Exception {
         String page = page("first-service.md")
                 .replace("./pbft up ", "./pbft up --base-port " + ClusterFixture.reserveFourPorts() + " ")
-                .replace("\nmvn ", "\n" + Maven.command());
+                .replace("\nmvn ", "\n" + Maven.withEmptyRepository(temp));
         assertThat(followInCheckout(page, temp.resolve("cluster"))).isEqualTo(2);
         assertThat(servers).hasSize(1);
     }
