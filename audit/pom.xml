@@ -19,7 +19,6 @@
 
   <dependencies>
     <dependency><groupId>io.pbft</groupId><artifactId>pbft-support</artifactId></dependency>
-    <dependency><groupId>io.pbft</groupId><artifactId>pbft-simulator</artifactId></dependency>
     <dependency><groupId>io.pbft</groupId><artifactId>pbft-zookeeper</artifactId></dependency>
     <dependency><groupId>io.pbft</groupId><artifactId>pbft-etcd</artifactId></dependency>
     <dependency><groupId>io.pbft</groupId><artifactId>pbft-guest</artifactId></dependency>

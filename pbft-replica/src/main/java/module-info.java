@@ -97,6 +97,7 @@ module io.pbft.replica {
             io.pbft.audit,
             io.pbft.cli;
     exports io.pbft.replica.outcome to
+            io.pbft.audit,
             io.pbft.cli,
             io.pbft.simulator;
     exports io.pbft.replica.recovery to

@@ -4,7 +4,7 @@ import io.pbft.audit.determinism.Workload.Step;
 import io.pbft.checkpoint.io.Directories;
 import io.pbft.crypto.Bytes;
 import io.pbft.replica.host.environment.JarEnvironment;
-import io.pbft.simulator.world.ValueText;
+import io.pbft.replica.outcome.ValueText;
 import java.io.DataInputStream;
 import java.io.IOException;
 import java.lang.management.ManagementFactory;

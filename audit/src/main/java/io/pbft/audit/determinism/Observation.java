@@ -2,7 +2,7 @@ package io.pbft.audit.determinism;
 
 import io.pbft.crypto.Bytes;
 import io.pbft.protocol.service.Service;
-import io.pbft.simulator.world.ValueText;
+import io.pbft.replica.outcome.ValueText;
 import java.io.DataInputStream;
 import java.io.DataOutputStream;
 import java.io.EOFException;

@@ -6,7 +6,7 @@ import io.pbft.protocol.service.JarVersion;
 import io.pbft.protocol.service.Service;
 import io.pbft.protocol.service.WorkLimits;
 import io.pbft.replica.service.ServiceProvider;
-import io.pbft.simulator.world.ValueText;
+import io.pbft.replica.outcome.ValueText;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;

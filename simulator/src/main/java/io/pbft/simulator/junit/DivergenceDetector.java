@@ -3,7 +3,7 @@ package io.pbft.simulator.junit;
 import io.pbft.crypto.Bytes;
 import io.pbft.protocol.ledger.FiredTimer;
 import io.pbft.replica.Operation;
-import io.pbft.simulator.world.ValueText;
+import io.pbft.replica.outcome.ValueText;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;

@@ -11,7 +11,7 @@ import io.pbft.replica.VersionedService;
 import io.pbft.replica.host.timer.StateWithTimers;
 import io.pbft.replica.host.timer.TimerSchedule;
 import io.pbft.replica.limits.LimitExceededException;
-import io.pbft.simulator.world.ValueText;
+import io.pbft.replica.outcome.ValueText;
 import java.util.Arrays;
 import java.util.List;
 import java.util.Objects;

@@ -29,7 +29,7 @@ import io.pbft.simulator.workload.KeyModel;
 import io.pbft.simulator.workload.Specification;
 import io.pbft.simulator.world.KeyedRandom;
 import io.pbft.simulator.world.RandomDecisionKind;
-import io.pbft.simulator.world.ValueText;
+import io.pbft.replica.outcome.ValueText;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;

@@ -1,7 +1,7 @@
 package io.pbft.simulator.workload;
 
 import io.pbft.crypto.Bytes;
-import io.pbft.simulator.world.ValueText;
+import io.pbft.replica.outcome.ValueText;
 import java.util.Optional;
 import java.util.regex.Pattern;
 

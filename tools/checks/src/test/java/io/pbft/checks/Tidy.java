@@ -33,7 +33,7 @@ final class Tidy {
             Map.entry("services/guest", with("guest", "testing", "simulator")),
             Map.entry("support", with("support")),
             Map.entry("services/gateway", with("gateway", "support")),
-            Map.entry("audit", with("audit", "support", "simulator", "zookeeper", "etcd", "guest")),
+            Map.entry("audit", with("audit", "support", "zookeeper", "etcd", "guest")),
             Map.entry(
                     "pbft-cli",
                     with("cli", "audit", "gateway", "support", "testing", "simulator", "zookeeper", "etcd", "guest")),

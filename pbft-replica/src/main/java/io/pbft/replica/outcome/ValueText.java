@@ -1,4 +1,4 @@
-package io.pbft.simulator.world;
+package io.pbft.replica.outcome;
 
 import io.pbft.crypto.Bytes;
 import io.pbft.protocol.service.Service;
