@@ -67,6 +67,7 @@
     <fixtures.state>none</fixtures.state>
     <fixtures.assembler>none</fixtures.assembler>
     <fixtures.replica>none</fixtures.replica>
+    <fixtures.gateway>none</fixtures.gateway>
     <!-- The profiles "release" and "central" attach sources and Javadoc earlier, so that they can be signed. -->
     <attach.phase>install</attach.phase>
     <!-- Only the libraries are published. Every other module overrides this. -->
@@ -344,6 +345,7 @@
                 <root>${maven.multiModuleProjectDirectory}/${fixtures.state}</root>
                 <root>${maven.multiModuleProjectDirectory}/${fixtures.assembler}</root>
                 <root>${maven.multiModuleProjectDirectory}/${fixtures.replica}</root>
+                <root>${maven.multiModuleProjectDirectory}/${fixtures.gateway}</root>
               </compileSourceRoots>
               <!-- Tests share packages with the code under test, which the module path forbids. -->
               <useModulePath>false</useModulePath>

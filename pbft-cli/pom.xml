@@ -15,6 +15,7 @@
     <test.jvm.locale>${test.jvm.unusual}</test.jvm.locale>
     <forkCount>2</forkCount>
     <fixtures.replica>pbft-replica/src/fixtures/java</fixtures.replica>
+    <fixtures.gateway>services/gateway/src/fixtures/java</fixtures.gateway>
     <fixtures.assembler>services/guest/src/fixtures/java</fixtures.assembler>
     <maven.deploy.skip>true</maven.deploy.skip>
   </properties>

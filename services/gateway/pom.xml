@@ -13,6 +13,9 @@
 
   <properties>
     <module.name>io.pbft.gateway</module.name>
+    <test.jvm.locale>${test.jvm.unusual}</test.jvm.locale>
+    <fixtures.replica>pbft-replica/src/fixtures/java</fixtures.replica>
+    <fixtures.gateway>services/gateway/src/fixtures/java</fixtures.gateway>
     <maven.deploy.skip>true</maven.deploy.skip>
   </properties>
 
@@ -23,6 +26,7 @@
     <dependency><groupId>io.micrometer</groupId><artifactId>micrometer-registry-prometheus</artifactId></dependency>
     <dependency><groupId>com.fasterxml.jackson.core</groupId><artifactId>jackson-databind</artifactId></dependency>
     <dependency><groupId>org.slf4j</groupId><artifactId>slf4j-api</artifactId></dependency>
+    <dependency><groupId>io.pbft</groupId><artifactId>pbft-testing</artifactId><scope>test</scope></dependency>
     <dependency><groupId>ch.qos.logback</groupId><artifactId>logback-classic</artifactId><scope>test</scope></dependency>
   </dependencies>
 </project>

@@ -2,6 +2,7 @@ package io.pbft.cli;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.pbft.gateway.testing.Caller;
 import io.pbft.replica.server.admin.BearerToken;
 import java.io.IOException;
 import java.io.UncheckedIOException;
@@ -16,7 +17,7 @@ import java.util.stream.Stream;
 
 /** The token of all gateways and observers that tests start, unless they unset its variables. */
 public final class TestToken {
-    public static final String TEXT = "0123456789abcdef";
+    public static final String TEXT = Caller.TOKEN;
     public static final BearerToken TOKEN = new BearerToken(TEXT);
     public static final String BEARER = "Bearer " + TEXT;
     public static final String HEADER = "Authorization: " + BEARER;

@@ -37,7 +37,9 @@ final class StarterLibraries {
                     byte[] content = jar.getInputStream(entry).readAllBytes();
                     if (name.group(3).equals("pom")) {
                         // The launcher's build omits the plugin that would resolve this property.
-                        content = new String(content, UTF_8).replace("${revision}", version).getBytes(UTF_8);
+                        content = new String(content, UTF_8)
+                                .replace("${revision}", version)
+                                .getBytes(UTF_8);
                     }
                     files.put(String.join("/", "io/pbft", name.group(2), version, name.group(1)), content);
                 }

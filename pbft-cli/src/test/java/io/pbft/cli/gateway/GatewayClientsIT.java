@@ -7,6 +7,7 @@ import static org.assertj.core.api.Assumptions.assumeThat;
 import io.pbft.cli.Eventually;
 import io.pbft.cli.PbftProcess;
 import io.pbft.cli.TestToken;
+import io.pbft.gateway.testing.Caller;
 import io.pbft.replica.server.net.FreePorts;
 import java.io.IOException;
 import java.net.http.HttpResponse;
@@ -125,8 +126,8 @@ class GatewayClientsIT {
             Eventually.holds(
                     "nginx listens",
                     () -> Files.exists(dir.resolve("pid")) || !nginx.handle().isAlive());
-            HttpResponse<Stream<String>> events = ShopCluster.send(
-                            ShopCluster.request(PROXY_PORT, "echo/events"), HttpResponse.BodyHandlers.ofLines())
+            HttpResponse<Stream<String>> events = Caller.send(
+                            Caller.request(PROXY_PORT, "echo/events"), HttpResponse.BodyHandlers.ofLines())
                     .get();
             try (Stream<String> lines = events.body()) {
                 String post = "-H '" + TestToken.HEADER + "' -H 'Content-Type: application/json' -d '[17]' -H 'Host: ";
@@ -141,7 +142,7 @@ class GatewayClientsIT {
                         .contains("[17]");
             }
             // nginx itself accepts a megabyte.
-            HttpResponse<String> large = ShopCluster.post(PROXY_PORT, "echo/operations", " ".repeat(900_000))
+            HttpResponse<String> large = Caller.post(PROXY_PORT, "echo/operations", " ".repeat(900_000))
                     .get();
             assertThat(large.statusCode() + " " + large.body()).startsWith("413 {\"outcome\":\"rejected\"");
             assertThat(curl("/health/live", "-H 'Host: 10.0.0.5'")).isEqualTo("live\n 200");

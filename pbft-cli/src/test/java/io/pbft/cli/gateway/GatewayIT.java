@@ -7,6 +7,7 @@ import io.pbft.cli.CommandRun;
 import io.pbft.cli.Eventually;
 import io.pbft.cli.PbftProcess;
 import io.pbft.cli.TestToken;
+import io.pbft.gateway.testing.Caller;
 import io.pbft.replica.server.net.FreePorts;
 import java.io.IOException;
 import java.net.InetAddress;
@@ -69,7 +70,7 @@ class GatewayIT {
     }
 
     private CompletableFuture<HttpResponse<String>> count(int key) {
-        return ShopCluster.post(port, "count/operations", Integer.toString(key), "Idempotency-Key", "key-" + key);
+        return Caller.post(port, "count/operations", Integer.toString(key), "Idempotency-Key", "key-" + key);
     }
 
     /** Sends new keys until the gateway is gone. Every request has a concurrent duplicate. */
@@ -96,12 +97,12 @@ class GatewayIT {
                 Eventually.holds("operations complete", () -> answers.size() >= wanted);
                 if (kill == 2) {
                     // This makes sure that one kill leaves operations that were sent and have not executed.
-                    cluster.gate = new CompletableFuture<>();
-                    Eventually.holds("a replica waits", () -> cluster.gate.getNumberOfDependents() > 0);
+                    cluster.services.gate = new CompletableFuture<>();
+                    Eventually.holds("a replica waits", () -> cluster.services.gate.getNumberOfDependents() > 0);
                 }
                 logs.append(gateway.err());
             }
-            cluster.gate.complete(null);
+            cluster.services.gate.complete(null);
             callers.forEach(CompletableFuture::join);
         }
         assertThat(logs).contains("Resuming");
@@ -110,7 +111,7 @@ class GatewayIT {
                 String answer = count(key).join().body();
                 assertThat(answer).as(gateway.err()).startsWith("{\"outcome\":\"executed\",\"result\":1,");
                 assertThat(answers.getOrDefault(key, answer + answer)).isEqualTo(answer + answer);
-                assertThat(ShopCluster.post(port, "count/queries", "[" + key + "]")
+                assertThat(Caller.post(port, "count/queries", "[" + key + "]")
                                 .join()
                                 .body())
                         .contains("\"result\":1,");
@@ -154,7 +155,7 @@ class GatewayIT {
                 while (idle.size() <= connectionsMax) {
                     idle.add(new Socket(InetAddress.getLoopbackAddress(), port));
                 }
-                assertThat(ShopCluster.post(port, "echo/queries", "1")
+                assertThat(Caller.post(port, "echo/queries", "1")
                                 .handle((answer, refused) -> refused)
                                 .join())
                         .isNotNull();
@@ -168,9 +169,7 @@ class GatewayIT {
 
     private String get(String path) {
         HttpRequest.Builder request = TestToken.request(URI.create("http://127.0.0.1:" + port + path));
-        return ShopCluster.send(request, HttpResponse.BodyHandlers.ofString())
-                .join()
-                .body();
+        return Caller.send(request, HttpResponse.BodyHandlers.ofString()).join().body();
     }
 
     @Test
@@ -218,15 +217,15 @@ class GatewayIT {
         List<Socket> callers = new ArrayList<>();
         try (PbftProcess gateway =
                 start("export _JAVA_OPTIONS='-Xmx64m -XX:+ExitOnOutOfMemoryError'", "--data", data)) {
-            cluster.gate = new CompletableFuture<>();
+            cluster.services.gate = new CompletableFuture<>();
             CompletableFuture<HttpResponse<String>> blocker = count(3_000_000);
-            Eventually.holds("the replicas wait", () -> cluster.gate.getNumberOfDependents() >= 3);
+            Eventually.holds("the replicas wait", () -> cluster.services.gate.getNumberOfDependents() >= 3);
             for (int i = 0; i < 300; i++) {
                 callers.add(new Socket(InetAddress.getLoopbackAddress(), port));
                 callers.get(i).getOutputStream().write(request);
             }
             Eventually.holds("all callers are connected", () -> get("/metrics").contains("connections 302.0"));
-            cluster.gate.complete(null);
+            cluster.services.gate.complete(null);
 
             assertThat(callers.get(0).getInputStream().readNBytes(12))
                     .asString()
@@ -234,7 +233,7 @@ class GatewayIT {
                     .isEqualTo("HTTP/1.1 200");
             assertThat(count(3_000_000).join().body()).isEqualTo(blocker.join().body());
         } finally {
-            cluster.gate.complete(null);
+            cluster.services.gate.complete(null);
             for (Socket caller : callers) {
                 caller.close();
             }
@@ -250,7 +249,7 @@ class GatewayIT {
             String executed = count(1_000_000).join().body();
             Path threads = Path.of("/proc/" + gateway.handle().pid(), "task");
             int before = threads.toFile().list().length;
-            cluster.gate = new CompletableFuture<>();
+            cluster.services.gate = new CompletableFuture<>();
             for (int i = 0; i < 10_000; i++) {
                 String request = "POST /v1/services/count/operations HTTP/1.1\r\nHost: localhost\r\n" + TestToken.HEADER
                         + "\r\nIdempotency-Key: " + i
@@ -264,12 +263,12 @@ class GatewayIT {
             assertThat(count(1_000_000).join().body()).isEqualTo(executed);
             assertThat(get("/health/live")).isEqualTo("live\n");
 
-            cluster.gate.complete(null);
+            cluster.services.gate.complete(null);
             for (Socket caller : callers) {
                 assertThat(caller.getInputStream().readNBytes(12)).asString().isEqualTo("HTTP/1.1 200");
             }
         } finally {
-            cluster.gate.complete(null);
+            cluster.services.gate.complete(null);
             for (Socket caller : callers) {
                 caller.close();
             }

@@ -19,6 +19,7 @@ import io.pbft.gateway.Gateway;
 import io.pbft.gateway.KeyInheritance;
 import io.pbft.gateway.KeyInheritance.Choice;
 import io.pbft.gateway.SegmentLog;
+import io.pbft.gateway.testing.Caller;
 import io.pbft.protocol.ClusterConfig;
 import io.pbft.protocol.Outcome;
 import io.pbft.protocol.Predecessor;
@@ -96,7 +97,7 @@ class KeyInheritanceTest {
     }
 
     private JsonNode post(String path, String body, String key) {
-        return Json.parse(ShopCluster.post(gateway.port(), path, body, "Idempotency-Key", key)
+        return Json.parse(Caller.post(gateway.port(), path, body, "Idempotency-Key", key)
                 .join()
                 .body());
     }
@@ -124,9 +125,9 @@ class KeyInheritanceTest {
         JsonNode inherited = pay(1);
         Path backup = backUp("first");
         assertThat(pay(2).get("outcome").asText()).isEqualTo("executed");
-        cluster.gate = new CompletableFuture<>();
-        var unused = ShopCluster.post(gateway.port(), "count/operations", "3", "Idempotency-Key", "payment-3");
-        Eventually.holds("a replica has the payment", () -> cluster.gate.getNumberOfDependents() > 0);
+        cluster.services.gate = new CompletableFuture<>();
+        var unused = Caller.post(gateway.port(), "count/operations", "3", "Idempotency-Key", "payment-3");
+        Eventually.holds("a replica has the payment", () -> cluster.services.gate.getNumberOfDependents() > 0);
         stop();
         Path skipped = root.resolve("skipped");
         ShopCluster.copy(data, skipped);

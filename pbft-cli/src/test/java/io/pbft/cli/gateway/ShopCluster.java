@@ -2,106 +2,34 @@ package io.pbft.cli.gateway;
 
 import static io.pbft.cli.ClusterFixture.run;
 
-import io.pbft.checkpoint.State;
-import io.pbft.checkpoint.StateView;
 import io.pbft.cli.Eventually;
 import io.pbft.cli.Replicas;
-import io.pbft.cli.TestToken;
 import io.pbft.cli.cluster.ClusterDirectory;
 import io.pbft.client.ClientConfig;
 import io.pbft.client.PbftClient;
 import io.pbft.crypto.Bytes;
 import io.pbft.gateway.Payloads;
+import io.pbft.gateway.testing.ShopServices;
 import io.pbft.protocol.ClusterConfig;
-import io.pbft.protocol.service.Rejection;
-import io.pbft.replica.Operation;
-import io.pbft.replica.StateMachine;
-import io.pbft.replica.kv.KvStateMachine;
 import io.pbft.replica.server.net.FreePorts;
-import io.pbft.replica.service.Services;
 import java.io.IOException;
-import java.net.URI;
-import java.net.http.HttpClient;
-import java.net.http.HttpRequest;
-import java.net.http.HttpResponse;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.StandardCopyOption;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.concurrent.CompletableFuture;
 import java.util.stream.Stream;
 
-/**
- * A chartered cluster in this JVM. The directory {@link #shop} has only the genesis and the key of client 1. The service
- * "count" returns how often it has executed a payload P, which the query [P] reads. "echo" returns and emits its payload.
- */
+/** A chartered cluster in this JVM. The directory {@link #shop} has only the genesis and the key of client 1. */
 final class ShopCluster implements AutoCloseable {
-    private static final HttpClient HTTP = HttpClient.newBuilder()
-            .version(HttpClient.Version.HTTP_1_1)
-            .proxy(HttpClient.Builder.NO_PROXY)
-            .build();
-
     final Path shop;
     final Path acme;
 
-    /** The replicas execute operations of "count" only once this future is complete. */
-    volatile CompletableFuture<Void> gate = CompletableFuture.completedFuture(null);
+    final ShopServices services = new ShopServices();
 
     private final Path root;
     private final Replicas replicas = new Replicas();
     private int proposals;
-
-    private final class Count implements StateMachine {
-        @Override
-        public Bytes apply(Operation operation, State state) {
-            if (operation.payload().get(0) == '[') {
-                return query(operation, state);
-            }
-            gate.join();
-            String code = operation.payload().toUtf8().replace("\"", "");
-            if (code.matches("SUSPENDED_BY_REPAIR|INDEX_BUILDING")
-                    && state.get(Bytes.utf8("end " + code)).isEmpty()) {
-                throw new Rejection(code, "retry later");
-            }
-            Bytes count = Bytes.utf8(Integer.toString(
-                    Integer.parseInt(countOf(operation.payload(), state).toUtf8()) + 1));
-            state.put(operation.payload(), count);
-            return count;
-        }
-
-        @Override
-        public Bytes query(Operation operation, StateView state) {
-            return countOf(operation.payload().slice(1, operation.payload().size() - 1), state);
-        }
-
-        private Bytes countOf(Bytes payload, StateView state) {
-            return state.get(payload).orElse(Bytes.utf8("0"));
-        }
-    }
-
-    private static final class Echo implements StateMachine {
-        @Override
-        public Bytes apply(Operation operation, State state) {
-            Bytes payload = query(operation, state);
-            if (payload.equals(Bytes.utf8("\"later\"")) && !operation.isTimer()) {
-                state.timers().set("echo", operation.timeMillis(), payload);
-            }
-            state.emit(payload.slice(0, Math.min(4, payload.size())), payload);
-            return payload;
-        }
-
-        @Override
-        public Bytes query(Operation operation, StateView state) {
-            if (operation.payload().toUtf8().equals("{\"type\":\"Suspended\"}")) {
-                throw new Rejection("SUSPENDED_BY_REPAIR", "a repair has suspended it");
-            }
-            if (operation.payload().equals(Bytes.utf8("false"))) {
-                throw new IllegalArgumentException("that is not true");
-            }
-            return operation.payload();
-        }
-    }
 
     ShopCluster(Path root) throws IOException {
         this(root, List.of());
@@ -133,12 +61,7 @@ final class ShopCluster implements AutoCloseable {
         Path approval = save("approval", with(sources, "genesis", "approve", "--accept-risks", "--dir", acme, genesis));
         run(with(sources.stream().limit(2).toList(), "genesis", "install", "--dir", acme, genesis, approval));
         run("genesis", "install", "--dir", shop, genesis, approval);
-        replicas.startFour(
-                acme,
-                () -> Services.of(new KvStateMachine())
-                        .with("count", new Count())
-                        .with("echo", new Echo())
-                        .with("agenda", new Agenda().create()));
+        replicas.startFour(acme, () -> services.create().with("agenda", new Agenda().create()));
     }
 
     private static Object[] with(List<Object> options, Object... command) {
@@ -201,28 +124,9 @@ final class ShopCluster implements AutoCloseable {
         return ClientConfig.fromDirectory(shop, 1);
     }
 
-    /** Posts JSON to a path below {@code /v1/services}. */
-    static CompletableFuture<HttpResponse<String>> post(int port, String path, String body, String... headers) {
-        HttpRequest.Builder request = request(port, path)
-                .header("Content-Type", "application/json")
-                .POST(HttpRequest.BodyPublishers.ofString(body));
-        for (int i = 0; i < headers.length; i += 2) {
-            request.setHeader(headers[i], headers[i + 1]);
-        }
-        return send(request, HttpResponse.BodyHandlers.ofString());
-    }
-
-    static HttpRequest.Builder request(int port, String path) {
-        return TestToken.request(URI.create("http://127.0.0.1:" + port + "/v1/services/" + path));
-    }
-
-    static <T> CompletableFuture<HttpResponse<T>> send(HttpRequest.Builder request, HttpResponse.BodyHandler<T> body) {
-        return HTTP.sendAsync(request.build(), body);
-    }
-
     @Override
     public void close() {
-        gate.complete(null);
+        services.gate.complete(null);
         replicas.stopAll();
     }
 }

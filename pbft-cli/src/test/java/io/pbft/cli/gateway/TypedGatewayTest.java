@@ -12,6 +12,7 @@ import io.pbft.cli.TestToken;
 import io.pbft.cli.service.TestJars;
 import io.pbft.gateway.Access;
 import io.pbft.gateway.Gateway;
+import io.pbft.gateway.testing.Caller;
 import java.io.IOException;
 import java.net.InetAddress;
 import java.net.InetSocketAddress;
@@ -62,8 +63,8 @@ class TypedGatewayTest {
     }
 
     private static String post(String path, String body, String... headers) {
-        HttpResponse<String> response = ShopCluster.post(gateway.port(), "agenda/" + path, body, headers)
-                .join();
+        HttpResponse<String> response =
+                Caller.post(gateway.port(), "agenda/" + path, body, headers).join();
         return response.statusCode() + " " + response.body();
     }
 

@@ -15,15 +15,13 @@ final class Maven {
     static String withEmptyRepository(Path temp) throws IOException {
         String home = System.getProperty("maven.home");
         String central = System.getProperty("localRepository", System.getProperty("user.home") + "/.m2/repository");
-        Path settings = Files.writeString(
-                temp.resolve("settings.xml"),
-                """
+        Path settings = Files.writeString(temp.resolve("settings.xml"), """
                 <settings>
                   <localRepository>%s</localRepository>
                   <mirrors><mirror><id>copy</id><mirrorOf>central</mirrorOf><url>%s</url></mirror></mirrors>
                 </settings>
-                """
-                        .formatted(temp.resolve("repository"), Path.of(central).toUri()));
+                """.formatted(
+                        temp.resolve("repository"), Path.of(central).toUri()));
         return "JAVA_HOME='" + System.getProperty("java.home") + "' '"
                 + (home == null ? "mvn" : Path.of(home, "bin", "mvn"))
                 + "' -B -ntp -o -DargLine=-XX:TieredStopAtLevel=1 -s '" + settings + "' "

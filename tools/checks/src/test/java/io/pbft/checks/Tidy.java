@@ -32,7 +32,7 @@ final class Tidy {
             Map.entry("services/etcd", with("etcd", "testing", "simulator")),
             Map.entry("services/guest", with("guest", "testing", "simulator")),
             Map.entry("support", with("support")),
-            Map.entry("services/gateway", with("gateway", "support")),
+            Map.entry("services/gateway", with("gateway", "support", "testing")),
             Map.entry("audit", with("audit", "support", "zookeeper", "etcd", "guest")),
             Map.entry(
                     "pbft-cli",

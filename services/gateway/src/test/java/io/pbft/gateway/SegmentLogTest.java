@@ -1,4 +1,4 @@
-package io.pbft.cli.gateway;
+package io.pbft.gateway;
 
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
@@ -7,7 +7,6 @@ import static org.junit.jupiter.api.Assumptions.assumeTrue;
 import io.pbft.checkpoint.StorageFailure;
 import io.pbft.crypto.Bytes;
 import io.pbft.crypto.Digest;
-import io.pbft.gateway.SegmentLog;
 import io.pbft.replica.testing.FailingDisk;
 import java.io.IOException;
 import java.nio.file.Files;

@@ -1,4 +1,4 @@
-package io.pbft.cli.gateway;
+package io.pbft.gateway;
 
 import java.io.IOException;
 import java.io.InputStream;
