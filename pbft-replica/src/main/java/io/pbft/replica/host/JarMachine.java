@@ -21,8 +21,8 @@ import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Runs the calls of a jar within its limits and with its class loader, and passes the timer of {@link TableChanges} to its tables.
- * Loops and calls count only in instrumented classes.
+ * Runs the calls of a jar within its limits and with its class loader, and passes the timer of {@link TableChanges} to its
+ * tables. Loops and calls count only in instrumented classes.
  *
  * @param rules is null if the jar was activated without limits
  * @param provider is null if the state machine has no tables to change

@@ -11,7 +11,6 @@ import io.pbft.protocol.service.WorkLimits;
 import io.pbft.replica.Operation;
 import io.pbft.replica.StateMachine;
 import io.pbft.replica.driver.OperationView;
-import io.pbft.replica.host.PinnedServices;
 import io.pbft.replica.kv.KvStateMachine;
 import io.pbft.replica.limits.CallWork;
 import io.pbft.replica.service.JarStore;
@@ -21,12 +20,14 @@ import java.io.BufferedReader;
 import java.io.IOException;
 import java.io.InputStreamReader;
 import java.lang.management.ManagementFactory;
+import java.lang.reflect.Method;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
 import java.time.Instant;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.Random;
 import java.util.Set;
 import java.util.concurrent.BlockingQueue;
@@ -51,7 +52,7 @@ public final class BankExecutor {
     private final StateMachine machine;
     private long seq;
 
-    private BankExecutor(PinnedJar jar, Path directory) {
+    private BankExecutor(PinnedJar jar, Path directory) throws ReflectiveOperationException {
         store = LmdbStateStore.open(
                 directory,
                 callbacks::add,
@@ -59,13 +60,19 @@ public final class BankExecutor {
                     throw failure;
                 }));
         machine = Services.of(new KvStateMachine()).withJars(JarStore.of().add(jar));
-        PinnedServices.of(machine)
-                .orElseThrow()
-                .use(List.of(jar.version()), Map.of(Bank.SERVICE, JarRules.newest(WorkLimits.DEFAULT)));
+        // The host's types have different names in releases 0.8.0 and 0.9.0.
+        Method accessor = Stream.of(Services.class.getMethods())
+                .filter(method -> method.getName().matches("activeJars|pinnedServices"))
+                .findFirst()
+                .orElseThrow();
+        Object jars = ((Optional<?>) accessor.invoke(machine)).orElseThrow();
+        jars.getClass()
+                .getMethod("use", List.class, Map.class)
+                .invoke(jars, List.of(jar.version()), Map.of(Bank.SERVICE, JarRules.newest(WorkLimits.DEFAULT)));
     }
 
     /** Takes the bank's jar and a directory for the state. */
-    public static void main(String[] args) throws IOException, InterruptedException {
+    public static void main(String[] args) throws IOException, InterruptedException, ReflectiveOperationException {
         BankExecutor executor = new BankExecutor(PinnedJar.read(Path.of(args[0])), Path.of(args[1]));
         BufferedReader in = new BufferedReader(new InputStreamReader(System.in, StandardCharsets.UTF_8));
         System.out.println(TURN + " " + executor.execute(Bank.openings().stream()));
