@@ -2,6 +2,7 @@
 @SuppressWarnings("module") // The targets of qualified exports are built later.
 module io.pbft.crypto {
     requires org.bouncycastle.provider;
+    requires org.bouncycastle.util;
     requires static org.jetbrains.annotations;
     requires static transitive org.jspecify;
 

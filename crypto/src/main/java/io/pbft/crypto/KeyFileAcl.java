@@ -28,12 +28,12 @@ final class KeyFileAcl {
     }
 
     /** Rejects a file that grants access to an account other than its owner, the current user or a privileged one. */
-    static void requirePrivate(Path file) throws IOException {
+    static void requirePrivate(Path file, String kind) throws IOException {
         AclFileAttributeView view = Files.getFileAttributeView(file, AclFileAttributeView.class);
         List<AclEntry> entries = view.getAcl();
         if (entries.isEmpty()) {
             // Java also returns an empty list if the file has no access control at all, as on a FAT volume.
-            throw new KeyFileException("Cannot use the private key file " + file
+            throw new KeyFileException("Cannot use the " + kind + " file " + file
                     + " because it has no access control list. Move it to an NTFS volume and run: "
                     + icaclsCommand(file));
         }
@@ -51,8 +51,9 @@ final class KeyFileAcl {
                 .distinct()
                 .toList();
         if (!others.isEmpty()) {
-            throw new KeyFileException("Cannot use the private key file " + file + " because other accounts have access"
-                    + " to it: " + String.join(", ", others) + ". In cmd.exe, run: " + icaclsCommand(file));
+            throw new KeyFileException(
+                    "Cannot use the " + kind + " file " + file + " because other accounts have access" + " to it: "
+                            + String.join(", ", others) + ". In cmd.exe, run: " + icaclsCommand(file));
         }
     }
 

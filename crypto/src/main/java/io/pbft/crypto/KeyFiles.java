@@ -17,6 +17,7 @@ import java.util.Arrays;
 import java.util.Base64;
 import java.util.EnumSet;
 import java.util.Locale;
+import java.util.Optional;
 import java.util.Set;
 import org.bouncycastle.asn1.ASN1ObjectIdentifier;
 import org.bouncycastle.asn1.ASN1OctetString;
@@ -29,16 +30,19 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * Reads and writes Ed25519 keys as PEM files that are compatible with {@code openssl pkey}. Private keys use PKCS#8 and
- * public keys use SubjectPublicKeyInfo (RFC 8410, RFC 7468). Stateless and thread-safe.
+ * public keys use SubjectPublicKeyInfo (RFC 8410, RFC 7468). Thread-safe.
  *
  * <p>A private key is written to a temporary file with mode 0600, fsynced, and then linked to its final name. The file
  * is therefore never readable by other users or partially written, and it never replaces an existing key. Reading fails
- * if the mode grants any permission to the group or to others. On Windows, private key files can be read but not
- * written, and the access control list is checked instead of the mode.
+ * if the mode grants any permission to the group or to others, unless root owns the file and its mode is 0440. On Windows,
+ * private key files can be read but not written, and the access control list is checked instead of the mode.
+ *
+ * <p>If the process has a default {@link Passphrase}, private keys are written as encrypted PKCS#8. Plain keys remain readable.
  */
 public final class KeyFiles {
     private static final ASN1ObjectIdentifier ED25519 = new ASN1ObjectIdentifier("1.3.101.112");
     private static final String PRIVATE_LABEL = "PRIVATE KEY";
+    private static final String ENCRYPTED_LABEL = "ENCRYPTED PRIVATE KEY";
     private static final String PUBLIC_LABEL = "PUBLIC KEY";
 
     /** The maximum size of a key file in bytes. Larger files are rejected. */
@@ -59,13 +63,21 @@ public final class KeyFiles {
 
     /**
      * Creates {@code file} with mode 0600. The content and the directory entry are durable when this method returns.
+     * The key is encrypted if the process has a default {@link Passphrase}.
      *
      * @throws KeyFileException if the file exists or cannot be written
      */
     public static void writePrivate(Path file, Bytes privateKey) {
+        writePrivate(file, privateKey, Optional.empty());
+    }
+
+    /** Internal. Writes a key with the given passphrase, or else with the default one. */
+    @ApiStatus.Internal
+    @SuppressWarnings("exports")
+    public static void writePrivate(Path file, Bytes privateKey, Optional<Passphrase> passphrase) {
+        String pem = storedPem(privateKey, passphrase, file.toString());
         try {
-            DurableFiles.create(
-                    file, privatePem(privateKey).getBytes(StandardCharsets.US_ASCII), DurableFiles.OWNER_ONLY);
+            DurableFiles.create(file, pem.getBytes(StandardCharsets.US_ASCII), DurableFiles.OWNER_ONLY);
         } catch (FileAlreadyExistsException e) {
             throw new KeyFileException(
                     "the private key file " + file + " exists and is not overwritten; move it away first", e);
@@ -91,17 +103,73 @@ public final class KeyFiles {
     }
 
     /**
-     * Reads a private key (seed).
+     * Reads a private key (seed). An encrypted key needs the default {@link Passphrase}.
      *
-     * @throws KeyFileException if the file is missing, is accessible to other users, or contains no Ed25519 private key
+     * @throws KeyFileException if the file is missing, is accessible to other users, cannot be decrypted, or contains no
+     *     Ed25519 private key
      */
     public static Bytes readPrivate(Path file) {
+        return readPrivate(file, null);
+    }
+
+    /** Reads a private key like {@link #readPrivate(Path)}, but with the given passphrase unless that is null. */
+    public static Bytes readPrivate(Path file, @Nullable Passphrase passphrase) {
         String name = file.toString();
         if ((Secrets.looksLikeKey(name) || name.matches("\\p{XDigit}{64}|[A-Za-z0-9+/]{43}=")) && !Files.exists(file)) {
             throw new KeyFileException("cannot read the private key file: " + Secrets.NOT_A_FILE_NAME);
         }
-        requireOwnerOnly(file);
-        return privateFromPem(readBounded(file, "private"), name);
+        requireOwnerOnly(file, "private key");
+        return privateFromPem(readBounded(file, "private"), name, passphrase);
+    }
+
+    /**
+     * Internal. Returns the passphrase that opens a key file, or empty if the key is plain, lost or corrupt. A process that
+     * uses this key can also open a new key with the same passphrase.
+     *
+     * @throws KeyFileException if the key is encrypted and this process cannot open it
+     */
+    @ApiStatus.Internal
+    @SuppressWarnings("exports")
+    public static Optional<Passphrase> passphraseOf(Path file) {
+        return encryptedContent(file).map(der -> ProcessPassphrase.find(der, file.toString()));
+    }
+
+    /** Internal. Returns the plain PEM text of an encrypted key of any algorithm, or empty if the file contains none. */
+    @ApiStatus.Internal
+    @SuppressWarnings("exports")
+    public static Optional<String> decryptPem(Path file) {
+        return encryptedContent(file).map(der -> encodePem(PRIVATE_LABEL, decrypt(der, file.toString(), null)));
+    }
+
+    private static Optional<Bytes> encryptedContent(Path file) {
+        try {
+            return Optional.of(file)
+                    .filter(Files::isRegularFile)
+                    .map(any -> Bytes.wrap(decodePem(readBounded(file, "private"), ENCRYPTED_LABEL, file.toString())));
+        } catch (KeyFileException e) {
+            return Optional.empty();
+        }
+    }
+
+    private static byte[] decrypt(Bytes encrypted, String where, @Nullable Passphrase given) {
+        Passphrase passphrase = given != null ? given : ProcessPassphrase.find(encrypted, where);
+        return passphrase
+                .decrypt(encrypted, where)
+                .orElseThrow(() -> passphrase.mismatch(where))
+                .toByteArray();
+    }
+
+    /** Internal. Encodes a private key for storage, encrypted with the given passphrase or else with the default one. */
+    @ApiStatus.Internal
+    @SuppressWarnings("exports")
+    public static String storedPem(Bytes privateKey, Optional<Passphrase> passphrase, String where) {
+        String plain = privatePem(privateKey);
+        return passphrase
+                .or(ProcessPassphrase::get)
+                .map(chosen -> encodePem(
+                        ENCRYPTED_LABEL,
+                        chosen.encrypt(privateKeyDer(privateKey), where).toByteArray()))
+                .orElse(plain);
     }
 
     /**
@@ -113,7 +181,7 @@ public final class KeyFiles {
         return publicFromPem(readBounded(file, "public"), file.toString(), scheme);
     }
 
-    /** Encodes a private key as PEM. */
+    /** Encodes a private key as unencrypted PEM. */
     public static String privatePem(Bytes privateKey) {
         if (privateKey.size() != Ed25519.PRIVATE_KEY_SIZE) {
             throw new IllegalArgumentException(
@@ -141,8 +209,16 @@ public final class KeyFiles {
     /** Internal. Decodes a private key. Errors name {@code where} and never quote the text. */
     @ApiStatus.Internal
     @SuppressWarnings("exports")
-    public static Bytes privateFromPem(String pem, String where) {
-        byte[] der = decodePem(pem, PRIVATE_LABEL, where);
+    public static Bytes privateFromPem(String pem, String where, @Nullable Passphrase passphrase) {
+        Optional<String> otherFormat = OtherKeyFormats.describe(pem);
+        boolean encrypted = pem.contains("BEGIN " + ENCRYPTED_LABEL);
+        if (otherFormat.isPresent() && !encrypted && !pem.contains("BEGIN " + PRIVATE_LABEL)) {
+            throw new KeyFileException(
+                    where + ": expected an Ed25519 private key as PKCS#8 PEM, but found " + otherFormat.get());
+        }
+        byte[] der = encrypted
+                ? decrypt(Bytes.wrap(decodePem(pem, ENCRYPTED_LABEL, where)), where, passphrase)
+                : decodePem(pem, PRIVATE_LABEL, where);
         try {
             PrivateKeyInfo info = PrivateKeyInfo.getInstance(ASN1Primitive.fromByteArray(der));
             requireEd25519(info.getPrivateKeyAlgorithm(), where);
@@ -216,26 +292,32 @@ public final class KeyFiles {
         }
     }
 
-    private static KeyFileException malformed(String where, String reason, @Nullable Throwable cause) {
+    static KeyFileException malformed(String where, String reason, @Nullable Throwable cause) {
         return new KeyFileException(
                 where + ": " + reason + "; restore the file from its backup or create a new key", cause);
     }
 
-    private static void requireOwnerOnly(Path file) {
+    /** @param kind what the file contains, such as "private key" */
+    static void requireOwnerOnly(Path file, String kind) {
         Set<PosixFilePermission> mode;
         try {
             if (KeyFileAcl.appliesTo(file)) {
-                KeyFileAcl.requirePrivate(file);
+                KeyFileAcl.requirePrivate(file, kind);
                 return;
             }
             mode = Files.getPosixFilePermissions(file);
+            // This is how systemd and Kubernetes deliver a secret. Only root can have chosen who else reads it.
+            if (octalMode(mode).equals("0440")
+                    && Files.getAttribute(file, "unix:uid").equals(0)) {
+                return;
+            }
         } catch (NoSuchFileException e) {
-            throw new KeyFileException("the private key file " + file + " does not exist", e);
+            throw new KeyFileException("the " + kind + " file " + file + " does not exist", e);
         } catch (AccessDeniedException e) {
-            throw new KeyFileException("this user may not access the directory of the private key file " + file, e);
+            throw new KeyFileException("this user may not access the directory of the " + kind + " file " + file, e);
         } catch (IOException | UnsupportedOperationException e) {
             throw new KeyFileException(
-                    "cannot check the permissions of the private key file " + file + ": " + describe(e)
+                    "cannot check the permissions of the " + kind + " file " + file + ": " + describe(e)
                             + "; it must be on a file system with POSIX permissions or access control lists",
                     e);
         }
@@ -243,7 +325,7 @@ public final class KeyFiles {
         others.removeIf(permission -> permission.name().startsWith("OWNER_"));
         others.retainAll(mode);
         if (!others.isEmpty()) {
-            throw new KeyFileException("the private key file " + file + " has mode " + octalMode(mode)
+            throw new KeyFileException("the " + kind + " file " + file + " has mode " + octalMode(mode)
                     + ", which gives other users access to it; run: chmod 600 " + file);
         }
     }
@@ -271,7 +353,7 @@ public final class KeyFiles {
         }
     }
 
-    private static String describe(Exception e) {
+    static String describe(Exception e) {
         return e.getClass().getSimpleName() + " (" + e.getMessage() + ")";
     }
 }

@@ -55,8 +55,9 @@ class KeyFilesTest {
     @Test
     void readsAndWritesTheExamplesOfRfc8410() {
         assertThat(KeyFiles.privatePem(RFC_SEED)).isEqualTo(RFC_PRIVATE);
-        assertThat(KeyFiles.privateFromPem(RFC_PRIVATE, "here")).isEqualTo(RFC_SEED);
-        assertThat(KeyFiles.privateFromPem(RFC_PRIVATE_WITH_PUBLIC, "here")).isEqualTo(RFC_SEED);
+        assertThat(KeyFiles.privateFromPem(RFC_PRIVATE, "here", null)).isEqualTo(RFC_SEED);
+        assertThat(KeyFiles.privateFromPem(RFC_PRIVATE_WITH_PUBLIC, "here", null))
+                .isEqualTo(RFC_SEED);
         PublicKey key = scheme.signer(RFC_SEED).publicKey();
         assertThat(KeyFiles.publicPem(key)).isEqualTo(RFC_PUBLIC);
         assertThat(KeyFiles.publicFromPem(RFC_PUBLIC, "here", scheme)).isEqualTo(key);
@@ -148,7 +149,7 @@ class KeyFilesTest {
     void malformedPrivateKeysAreRejected() {
         assertRefused("", "no complete block");
         assertRefused(RFC_PRIVATE.replace("-----END PRIVATE KEY-----", ""), "no complete block");
-        assertRefused(RFC_PUBLIC, "no complete block");
+        assertRefused(RFC_PUBLIC, "found a public key");
         assertRefused(RFC_PRIVATE + RFC_PRIVATE, "more than one PEM block");
         assertRefused(RFC_PRIVATE.replace("MC4C", "!!!!"), "not Base64");
         assertRefused(pem("PRIVATE KEY", "00"), "not a PKCS#8 private key");
@@ -202,7 +203,7 @@ class KeyFilesTest {
     }
 
     private static void assertRefused(String pem, String reason) {
-        assertThatThrownBy(() -> KeyFiles.privateFromPem(pem, "replica-2/key.pem"))
+        assertThatThrownBy(() -> KeyFiles.privateFromPem(pem, "replica-2/key.pem", null))
                 .isInstanceOf(KeyFileException.class)
                 .hasMessageContaining("replica-2/key.pem")
                 .hasMessageContaining(reason);

@@ -18,7 +18,6 @@ import java.util.Optional;
 import java.util.stream.Stream;
 import picocli.CommandLine;
 import picocli.CommandLine.ParseResult;
-import picocli.CommandLine.RunLast;
 
 /** Entry point of the {@code pbft} command. */
 public final class Main {
@@ -128,7 +127,7 @@ public final class Main {
                         PbftCommand.setUpServerProcess(parsed);
                     }
                     protectTerminal(parsed);
-                    return new RunLast().execute(parsed);
+                    return root.execute(parsed, ownsProcess);
                 })
                 .setParameterExceptionHandler(failures)
                 .setExecutionExceptionHandler(failures);

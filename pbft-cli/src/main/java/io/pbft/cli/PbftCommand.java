@@ -11,17 +11,23 @@ import io.pbft.cli.run.UpCommand;
 import io.pbft.cli.run.ZookeeperCommand;
 import io.pbft.cli.support.CommandRunner;
 import io.pbft.cli.support.LogSetup;
+import io.pbft.cli.support.PassphraseOptions;
 import io.pbft.cli.support.ServerOutput;
 import io.pbft.cli.support.ShutdownSignal;
 import io.pbft.cli.support.Version;
+import io.pbft.crypto.KeyFiles.KeyFileException;
 import io.pbft.replica.host.environment.JarEnvironment;
+import io.pbft.support.CliException;
 import io.pbft.support.Exit;
 import java.io.PrintWriter;
 import java.util.concurrent.Callable;
 import picocli.CommandLine.Command;
+import picocli.CommandLine.ExecutionException;
+import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Model.CommandSpec;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.ParseResult;
+import picocli.CommandLine.RunLast;
 import picocli.CommandLine.ScopeType;
 import picocli.CommandLine.Spec;
 
@@ -50,6 +56,9 @@ public final class PbftCommand implements Callable<Integer>, CommandRunner {
             description = "Enable debug logging and print stack traces for errors.")
     private boolean verbose;
 
+    @Mixin
+    private PassphraseOptions passphrase;
+
     PbftCommand(CommandRunner runner) {
         this.runner = runner;
     }
@@ -66,6 +75,19 @@ public final class PbftCommand implements Callable<Integer>, CommandRunner {
     @Override
     public int run(PrintWriter out, PrintWriter err, String... args) {
         return runner.run(out, err, args);
+    }
+
+    /** Runs the parsed command with its passphrase. */
+    int execute(ParseResult parsed, boolean ownsProcess) {
+        if (parsed.asCommandLineList().stream()
+                .anyMatch(line -> line.isUsageHelpRequested() || line.isVersionHelpRequested())) {
+            return new RunLast().execute(parsed);
+        }
+        try {
+            return passphrase.run(ownsProcess, () -> new RunLast().execute(parsed));
+        } catch (CliException | KeyFileException e) {
+            throw new ExecutionException(spec.commandLine(), "cannot read the passphrase", e);
+        }
     }
 
     boolean isVerbose() {

@@ -24,10 +24,12 @@ import picocli.CommandLine.Model.UsageMessageSpec;
 class CommandReferenceTest {
     private static final Path PAGE = Path.of("..", "docs", "reference", "commands.md");
     private static final String MARKER = "<!-- CommandReferenceTest generates the rest of this page. -->\n";
-    private static final List<String> GLOBAL_OPTIONS = List.of("--verbose", "--help", "--version");
+    private static final List<String> GLOBAL_OPTIONS =
+            List.of("--verbose", "--passphrase-file", "--ask-passphrase", "--help", "--version");
     private static final int SHARED_COMMANDS_MIN = 7;
     private static final String SHARED_INTRODUCTION = """
-            Every command accepts `--verbose`, `--help` and `--version`. It accepts the other options of this list
+            Every command accepts `--verbose`, `--passphrase-file`, `--ask-passphrase`, `--help` and `--version`.
+            It accepts the other options of this list
             if its usage line names them. If a command's section describes an option with the same name, that
             description applies.
 
@@ -112,7 +114,7 @@ class CommandReferenceTest {
         sections.put(UsageMessageSpec.SECTION_KEY_OPTION_LIST, help -> help.optionListExcludingGroups(own));
         command.getCommandSpec().usageMessage().sectionMap(sections);
         return command.getUsageMessage(Help.Ansi.OFF)
-                .replaceAll(" \\[(-hV|--verbose)]", "")
+                .replaceAll(" \\[(-hV|--verbose|--ask-passphrase|--passphrase-file=\\s*FILE)]", "")
                 .replaceAll("(?m)^ +\n", "")
                 .replaceAll("\n{3,}", "\n\n");
     }

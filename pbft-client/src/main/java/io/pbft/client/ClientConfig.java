@@ -4,6 +4,7 @@ import io.pbft.client.runtime.CallbackPool;
 import io.pbft.crypto.Bytes;
 import io.pbft.crypto.Ed25519;
 import io.pbft.crypto.KeyFiles;
+import io.pbft.crypto.Passphrase;
 import io.pbft.crypto.PublicKey;
 import io.pbft.crypto.SignatureScheme;
 import io.pbft.crypto.Signer;
@@ -18,6 +19,7 @@ import java.util.OptionalInt;
 import java.util.concurrent.Executor;
 import java.util.function.Consumer;
 import org.jetbrains.annotations.ApiStatus;
+import org.jspecify.annotations.Nullable;
 
 /**
  * The cluster, identity and limits of a {@link PbftClient}. Instances are immutable; the {@code with} methods return
@@ -133,13 +135,19 @@ public record ClientConfig(
     }
 
     /**
-     * Creates a configuration with the default limits and reads the private key from a file.
+     * Creates a configuration with the default limits and reads the private key from a file. An encrypted key needs the
+     * default {@link Passphrase}.
      *
-     * @throws ConfigException if the file is missing, is accessible to other users, or contains no private key
+     * @throws ConfigException if the file is missing, is accessible to other users, cannot be decrypted, or contains no key
      */
     public static ClientConfig of(ClusterConfig cluster, int clientId, Path keyFile) {
+        return of(cluster, clientId, keyFile, null);
+    }
+
+    /** Reads a key file like {@link #of(ClusterConfig, int, Path)}, but with the given passphrase unless that is null. */
+    public static ClientConfig of(ClusterConfig cluster, int clientId, Path keyFile, @Nullable Passphrase passphrase) {
         try {
-            return of(cluster, clientId, KeyFiles.readPrivate(keyFile));
+            return of(cluster, clientId, KeyFiles.readPrivate(keyFile, passphrase));
         } catch (KeyFiles.KeyFileException e) {
             throw new ConfigException(String.valueOf(e.getMessage()), e);
         }
@@ -147,14 +155,23 @@ public record ClientConfig(
 
     /**
      * Creates a configuration with the default limits from the text of a key file, for example from a secret store. Line
-     * breaks may be missing, or be escaped as in JSON.
+     * breaks may be missing, or be escaped as in JSON. An encrypted key needs the default {@link Passphrase}.
      *
      * @throws ConfigException if the text contains no Ed25519 private key
      */
     public static ClientConfig fromPem(ClusterConfig cluster, int clientId, String pem) {
+        return fromPem(cluster, clientId, pem, null);
+    }
+
+    /** Decodes a key like {@link #fromPem(ClusterConfig, int, String)}, but with the given passphrase unless that is null. */
+    public static ClientConfig fromPem(
+            ClusterConfig cluster, int clientId, String pem, @Nullable Passphrase passphrase) {
         try {
             String unescaped = pem.replaceAll("\\\\[nr]", "\n").replace("\\/", "/");
-            return of(cluster, clientId, KeyFiles.privateFromPem(unescaped, "the PEM text of client " + clientId));
+            return of(
+                    cluster,
+                    clientId,
+                    KeyFiles.privateFromPem(unescaped, "the PEM text of client " + clientId, passphrase));
         } catch (KeyFiles.KeyFileException e) {
             throw new ConfigException(String.valueOf(e.getMessage()), e);
         }
@@ -167,6 +184,11 @@ public record ClientConfig(
      * @throws NotAuthorisedException if the client is not in {@code cluster.json} or has a different key there
      */
     public static ClientConfig fromDirectory(Path directory, int clientId) {
+        return fromDirectory(directory, clientId, null);
+    }
+
+    /** Reads a directory like {@link #fromDirectory(Path, int)}, but with the given passphrase unless that is null. */
+    public static ClientConfig fromDirectory(Path directory, int clientId, @Nullable Passphrase passphrase) {
         if (!Files.isDirectory(directory)) {
             throw new ConfigException(
                     directory + " is not a directory; \"pbft init --dir " + directory + "\" creates one");
@@ -181,7 +203,7 @@ public record ClientConfig(
             throw new NotAuthorisedException("client " + clientId + " is not in " + directory.resolve("cluster.json")
                     + ", which has " + cluster.clients().size() + " clients (IDs start at 0)");
         }
-        return of(cluster, clientId, directory.resolve("client-" + clientId).resolve(KEY_FILE));
+        return of(cluster, clientId, directory.resolve("client-" + clientId).resolve(KEY_FILE), passphrase);
     }
 
     /** Returns a copy with the given {@link #outstandingMax()} and {@link #outstandingBytesMax()}. */

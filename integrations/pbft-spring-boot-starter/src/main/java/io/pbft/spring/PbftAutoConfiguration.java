@@ -4,6 +4,7 @@ import io.micrometer.observation.ObservationRegistry;
 import io.pbft.client.CallListener;
 import io.pbft.client.ClientConfig;
 import io.pbft.client.PbftClient;
+import io.pbft.crypto.Passphrase;
 import io.pbft.micrometer.ClientObservations;
 import io.pbft.replica.StateMachine;
 import io.pbft.replica.server.ReplicaServer;
@@ -40,7 +41,10 @@ public class PbftAutoConfiguration {
     @Lazy
     @ConditionalOnMissingBean
     PbftClient pbftClient(PbftProperties properties, ObjectProvider<CallListener> listener) {
-        ClientConfig config = ClientConfig.fromDirectory(properties.directory(), properties.clientId())
+        ClientConfig config = ClientConfig.fromDirectory(
+                        properties.directory(),
+                        properties.clientId(),
+                        properties.readPassphrase().orElse(null))
                 .withListener(listener.getIfAvailable(() -> CallListener.NONE));
         if (properties.trustedReplica() != null) {
             config = config.withTrustedReplica(properties.trustedReplica());
@@ -89,6 +93,8 @@ public class PbftAutoConfiguration {
             if (id == null) {
                 throw new IllegalStateException("pbft.replica is empty; set it to a replica ID");
             }
+            // A replica also reads keys while it runs, so it uses the default passphrase.
+            properties.readPassphrase().ifPresent(Passphrase::setDefault);
             ServerOptions chosen = halts.addHaltHandler(options.getIfAvailable(() -> ServerOptions.DEFAULT));
             return ReplicaServer.fromDirectory(properties.directory(), id, stateMachine, chosen);
         }

@@ -1,9 +1,11 @@
 package io.pbft.spring;
 
 import io.pbft.client.ClientConfig;
+import io.pbft.crypto.Passphrase;
 import java.io.FileNotFoundException;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.util.Optional;
 import org.jetbrains.annotations.ApiStatus;
 import org.jspecify.annotations.Nullable;
 import org.springframework.boot.context.properties.ConfigurationProperties;
@@ -20,6 +22,7 @@ import org.springframework.util.ResourceUtils;
  * @param replica {@code pbft.replica}: the ID of the replica to run in this application, if any
  * @param trustedReplica {@code pbft.trusted-replica}: the replica whose reply alone completes a write, if any. This
  *     {@linkplain ClientConfig#withTrustedReplica weakens the guarantee}
+ * @param passphraseFile {@code pbft.passphrase-file}: the file with the passphrase of encrypted keys, if any
  */
 @ConfigurationProperties("pbft")
 public record PbftProperties(
@@ -27,19 +30,33 @@ public record PbftProperties(
         int clientId,
         @Nullable Duration deadline,
         @Nullable Integer replica,
-        @Nullable Integer trustedReplica) {
+        @Nullable Integer trustedReplica,
+        @Nullable Path passphraseFile) {
     @ApiStatus.Internal
     public PbftProperties {}
 
-    /** Binds the directory as text, because Spring's conversion to a path prefers a class path resource of the same name. */
+    /** Binds the paths as text, because Spring's conversion to a path prefers a class path resource of the same name. */
     @ConstructorBinding
     PbftProperties(
             String directory,
             @DefaultValue("0") int clientId,
             @Nullable Duration deadline,
             @Nullable Integer replica,
-            @Nullable Integer trustedReplica)
+            @Nullable Integer trustedReplica,
+            @Nullable String passphraseFile)
             throws FileNotFoundException {
-        this(ResourceUtils.getFile(directory).toPath(), clientId, deadline, replica, trustedReplica);
+        this(
+                ResourceUtils.getFile(directory).toPath(),
+                clientId,
+                deadline,
+                replica,
+                trustedReplica,
+                passphraseFile == null || passphraseFile.isEmpty()
+                        ? null
+                        : ResourceUtils.getFile(passphraseFile).toPath());
+    }
+
+    Optional<Passphrase> readPassphrase() {
+        return Optional.ofNullable(passphraseFile).map(Passphrase::read);
     }
 }

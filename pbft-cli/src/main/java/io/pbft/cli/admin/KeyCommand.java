@@ -243,6 +243,8 @@ public final class KeyCommand extends CommandGroup {
         }
 
         private static void requireReplaceable(Path file, PublicKey next, List<PublicKey> current) {
+            // This fails for a key with a different passphrase, which must not be mistaken for a corrupt one.
+            KeyFiles.passphraseOf(file);
             try {
                 PublicKey present = UnassignedKeyStore.publicKeyOf(file);
                 if (!present.equals(next) && current.contains(present)) {

@@ -3,6 +3,8 @@ package io.pbft.cli.admin;
 import io.pbft.client.admin.internal.RegistrySnapshot;
 import io.pbft.crypto.Ed25519;
 import io.pbft.crypto.KeyFiles;
+import io.pbft.crypto.Passphrase;
+import io.pbft.crypto.ProcessPassphrase;
 import io.pbft.crypto.PublicKey;
 import io.pbft.crypto.io.DurableFiles;
 import io.pbft.protocol.membership.AdminResult;
@@ -13,6 +15,7 @@ import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.security.SecureRandom;
+import java.util.Optional;
 import java.util.function.Supplier;
 
 /**
@@ -57,8 +60,19 @@ public final class KeyRotation {
      * @return the number of the configuration that contains the new key
      */
     public long rotate(Session replicas, RegistrySnapshot now, Registration before) {
+        // The program that uses the old key must be able to open the new one, so the passphrase stays the same.
+        Optional<Passphrase> passphrase = KeyFiles.passphraseOf(keyFile);
         if (!Files.exists(nextKeyFile)) {
-            KeyFiles.writePrivate(nextKeyFile, Ed25519.newPrivateKey(new SecureRandom()));
+            if (!before.isAdministrator()
+                    && passphrase.isEmpty()
+                    && Files.exists(keyFile)
+                    && ProcessPassphrase.get().isPresent()) {
+                throw CliException.usage(
+                        "cannot rotate " + keyFile + ", because it is not encrypted, so its client may"
+                                + " lack the passphrase of the new key. Encrypt it with 'openssl pkcs8 -topk8 -scrypt' and restart"
+                                + " the client with the passphrase, or move the file away if it is no longer in use. Nothing was changed");
+            }
+            KeyFiles.writePrivate(nextKeyFile, Ed25519.newPrivateKey(new SecureRandom()), passphrase);
         }
         PublicKey key = new Ed25519().signer(KeyFiles.readPrivate(nextKeyFile)).publicKey();
         long number = before.configuration();

@@ -35,10 +35,14 @@ final class ReplicaKeyRotation {
         this.replicaId = replicaId;
     }
 
-    /** Never replaces an existing next key, because a rotation to it may already be in flight. */
+    /**
+     * Generates the next key with the passphrase of the current one. Never replaces an existing next key, because a rotation
+     * to it may already be in flight.
+     */
     static PublicKey generateNextKey(ReplicaFolder replica) {
         if (!Files.exists(replica.nextKey())) {
-            KeyFiles.writePrivate(replica.nextKey(), Ed25519.newPrivateKey(new SecureRandom()));
+            KeyFiles.writePrivate(
+                    replica.nextKey(), Ed25519.newPrivateKey(new SecureRandom()), KeyFiles.passphraseOf(replica.key()));
         }
         return UnassignedKeyStore.publicKeyOf(replica.nextKey());
     }
@@ -64,6 +68,12 @@ final class ReplicaKeyRotation {
         }
         PublicKey key =
                 suppliedKey.orElseGet(() -> dryRun ? ClusterDirectory.placeholderKey() : generateNextKey(local));
+        if (suppliedKey.isEmpty()
+                && !dryRun
+                && !force
+                && KeyFiles.passphraseOf(local.nextKey()).isPresent()) {
+            requireReplicaHasKey(key);
+        }
         List<ReplicaInfo> replicas = reconfiguration.currentConfig().replicas().stream()
                 .map(member -> member.id() == replicaId
                         ? new ReplicaInfo(replicaId, member.host(), member.port(), key)
@@ -117,7 +127,8 @@ final class ReplicaKeyRotation {
             throw CliException.failed(
                     "replica " + replicaId + " does not report this key as its next key, and would stop"
                             + " without it. Use the key that '" + keyGenerateCommandLine()
-                            + "' prints on its machine. Nothing was changed");
+                            + "' prints on its machine. If that key is encrypted, the replica must run with its passphrase."
+                            + " Nothing was changed");
         }
     }
 

@@ -4,6 +4,7 @@ import com.fasterxml.jackson.databind.node.ObjectNode;
 import io.pbft.cli.container.ContainerOptions;
 import io.pbft.cli.container.Deployment;
 import io.pbft.cli.support.RiskOptions;
+import io.pbft.crypto.ProcessPassphrase;
 import io.pbft.crypto.PublicKey;
 import io.pbft.protocol.ClusterConfig;
 import io.pbft.protocol.Quorum;
@@ -89,7 +90,13 @@ public final class InitCommand implements Callable<Integer> {
         Optional<Deployment> deployment = containers.deployment();
         int replicas = planned.replicaAddresses().size();
         requireOneKeyPerReplica(replicas);
-        risks.confirm(risksOf(planned));
+        List<String> found = new ArrayList<>(risksOf(planned));
+        if (deployment.isPresent() && ProcessPassphrase.get().isPresent()) {
+            found.add(
+                    "The keys will be encrypted, but the generated containers have no passphrase. They cannot start until"
+                            + " you mount it in each of them and set PBFT_PASSPHRASE_FILE.");
+        }
+        risks.confirm(found);
         ClusterConfig config = deployment
                 .map(target -> DeploymentFiles.create(directory, target, planned))
                 .orElseGet(() -> directory.create(planned, replicaKeys, created -> {}));

@@ -3,6 +3,7 @@ package io.pbft.cli.cluster;
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import io.pbft.crypto.Bytes;
+import io.pbft.crypto.KeyFiles;
 import io.pbft.crypto.PublicKey;
 import io.pbft.crypto.io.DurableFiles;
 import io.pbft.protocol.ClusterConfig;
@@ -51,6 +52,8 @@ public final class PublicPack {
                     + directory + ", or was already used. Use the machine and --dir where 'pbft key generate'"
                     + " printed that key. If the key is lost, replace the replica with 'pbft member replace'.");
         }
+        // A missing passphrase must fail before the replica's directory exists, or the next start would skip the pack.
+        KeyFiles.passphraseOf(new UnassignedKeyStore(directory).file(key(pack)));
     }
 
     static void installKey(JsonNode pack, Path directory, Path replicaDirectory) throws IOException {

@@ -4,6 +4,7 @@ import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.ObjectMapper;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import io.pbft.cli.probe.StartGuard;
+import io.pbft.crypto.Bytes;
 import io.pbft.crypto.Ed25519;
 import io.pbft.crypto.KeyFiles;
 import io.pbft.crypto.io.DurableFiles;
@@ -19,6 +20,7 @@ import java.nio.charset.StandardCharsets;
 import java.nio.file.FileAlreadyExistsException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.Optional;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
@@ -60,7 +62,8 @@ public final class ReplicaPack {
     private static ObjectNode content(ReplicaFolder replicaFolder, ClusterConfig cluster, int id) {
         ObjectNode pack = JSON.createObjectNode();
         pack.put("replica", id).put("neverStarted", false);
-        pack.put("privateKey", KeyFiles.privatePem(KeyFiles.readPrivate(replicaFolder.key())));
+        Path key = replicaFolder.key();
+        pack.put("privateKey", KeyFiles.storedPem(KeyFiles.readPrivate(key), KeyFiles.passphraseOf(key), "a pack"));
         pack.put("cluster", cluster.toJson());
         replicaFolder.joinsAt().ifPresent(joins -> pack.put("joins", formatAddress(joins)));
         if (Files.exists(replicaFolder.firstCluster())) {
@@ -114,18 +117,22 @@ public final class ReplicaPack {
                 if (Files.exists(ReplicaFolder.of(directory.path(), id).key())) {
                     requireCreatable(file, directory.replicaDirectory(id));
                 }
-                writeReplicaFiles(directory, cluster, id, pack, ReplicaFolder::markNew, first);
+                writeReplicaFiles(file, directory, cluster, id, pack, ReplicaFolder::markNew, first);
                 return id;
             }
             requireCreatable(file, directory.replicaDirectory(id));
+            // A missing passphrase must fail before the pack is marked as used, and before any directory exists.
+            Bytes key = privateKey(file, pack);
             boolean fresh = pack.path("neverStarted").asBoolean();
             if (fresh) {
                 firstStartCheck.accept(startGuard(file, pack, cluster));
-                ((ObjectNode) pack).put("neverStarted", false);
+                ((ObjectNode) pack)
+                        .put("neverStarted", false)
+                        .put("privateKey", KeyFiles.storedPem(key, Optional.empty(), file.toString()));
                 DurableFiles.replace(file, JSON.writeValueAsBytes(pack), DurableFiles.OWNER_ONLY);
             }
             writeReplicaFiles(
-                    directory, cluster, id, pack, fresh ? ReplicaFolder::markNew : replicaFolder -> {}, first);
+                    file, directory, cluster, id, pack, fresh ? ReplicaFolder::markNew : replicaFolder -> {}, first);
             return id;
         } catch (IOException e) {
             throw CliException.usage(
@@ -159,10 +166,11 @@ public final class ReplicaPack {
     }
 
     private static StartGuard startGuard(Path file, JsonNode pack, ClusterConfig cluster) {
-        return new StartGuard(
-                cluster,
-                pack.get("replica").intValue(),
-                KeyFiles.privateFromPem(pack.get("privateKey").textValue(), file.toString()));
+        return new StartGuard(cluster, pack.get("replica").intValue(), privateKey(file, pack));
+    }
+
+    private static Bytes privateKey(Path file, JsonNode pack) {
+        return KeyFiles.privateFromPem(pack.get("privateKey").textValue(), file.toString(), null);
     }
 
     /** Runs before the pack is marked as used, because its replica could afterwards start only with --rejoin. */
@@ -200,6 +208,7 @@ public final class ReplicaPack {
             ClusterConfig first = pack.has("firstCluster") ? parseConfig(file, pack, "firstCluster") : cluster;
             check.accept(startGuard(file, pack, cluster));
             writeReplicaFiles(
+                    file,
                     directory,
                     cluster,
                     id,
@@ -244,6 +253,7 @@ public final class ReplicaPack {
     }
 
     private static void writeReplicaFiles(
+            Path file,
             ClusterDirectory directory,
             ClusterConfig cluster,
             int id,
@@ -256,8 +266,7 @@ public final class ReplicaPack {
         if (PublicPack.isPublicPack(pack)) {
             PublicPack.installKey(pack, directory.path(), directory.replicaDirectory(id));
         } else {
-            byte[] key = pack.get("privateKey").textValue().getBytes(StandardCharsets.UTF_8);
-            DurableFiles.create(directory.replicaDirectory(id).resolve("key.pem"), key, DurableFiles.OWNER_ONLY);
+            KeyFiles.writePrivate(ReplicaFolder.of(directory.path(), id).key(), privateKey(file, pack));
         }
         if (pack.has("joins")) {
             ReplicaFolder.of(directory.path(), id).markJoining(pack.get("joins").asText());

@@ -3,6 +3,8 @@ package io.pbft.cli.recover;
 import io.pbft.crypto.Bytes;
 import io.pbft.crypto.Ed25519;
 import io.pbft.crypto.KeyFiles;
+import io.pbft.crypto.Passphrase;
+import io.pbft.crypto.ProcessPassphrase;
 import io.pbft.crypto.PublicKey;
 import io.pbft.crypto.io.DurableFiles;
 import io.pbft.protocol.ClusterConfig;
@@ -34,6 +36,7 @@ import java.util.Optional;
  * next.pem            the replica's next key, until it is installed
  * prepared            the public half of the key for which the data directory was last rebuilt
  * stopped             a marker that the agent has stopped the replica and must start it again
+ * passphrase.check    an unused key, encrypted with the passphrase that opened the replica's key at the last init
  * program.sha256      the trusted digests of the installed program
  * </pre>
  */
@@ -45,6 +48,7 @@ record AgentDirectory(Path path) {
             DurableFiles.createPrivateDirectory(path);
         }
         requirePrivate();
+        recordPassphrase(replica);
         if (!Files.exists(keyFile())) {
             write("cluster.first.json", cluster);
             // Decode the files instead of copying them, because the agent can read more than the replica's user.
@@ -56,6 +60,44 @@ record AgentDirectory(Path path) {
             KeyFiles.writePrivate(keyFile(), Ed25519.newPrivateKey(new SecureRandom()));
         }
         return publicKey(recoveryKey());
+    }
+
+    /**
+     * Records that the agent has the replica's passphrase, with which it will encrypt the replica's next keys. A running agent
+     * cannot check the replica's key file itself, because an intruder could then postpone the recovery by changing that file.
+     */
+    private void recordPassphrase(ReplicaFolder replica) {
+        Optional<Passphrase> passphrase = KeyFiles.passphraseOf(replica.key());
+        // The recovery key of an existing agent must open too, before anything changes.
+        KeyFiles.passphraseOf(keyFile());
+        if (passphrase.isEmpty() && ProcessPassphrase.get().isPresent()) {
+            throw CliException.usage(
+                    "the agent has a passphrase, but " + replica.key() + " is not encrypted, so the replica"
+                            + " may be unable to open its next key. Encrypt that file with 'openssl pkcs8 -topk8 -scrypt', and"
+                            + " restart the replica with the passphrase first");
+        }
+        DurableFile.delete(passphraseCheckFile());
+        if (passphrase.isPresent()) {
+            KeyFiles.writePrivate(passphraseCheckFile(), Ed25519.newPrivateKey(new SecureRandom()), passphrase);
+        }
+    }
+
+    /** Returns the recovery key, if this process has the passphrase that {@link #create} recorded, or neither has one. */
+    Bytes unlock() {
+        // This key comes first, because the first passphrase that the user types encrypts new keys.
+        Optional<Passphrase> recorded = KeyFiles.passphraseOf(passphraseCheckFile());
+        Bytes key = recoveryKey();
+        if (!recorded.equals(ProcessPassphrase.get())) {
+            throw CliException.usage(
+                    "the replica may be unable to open a key with the agent's passphrase. To check that,"
+                            + " repeat 'pbft recover init' with this passphrase");
+        }
+        ProcessPassphrase.stopAsking();
+        return key;
+    }
+
+    private Path passphraseCheckFile() {
+        return path.resolve("passphrase.check");
     }
 
     /** Checks the directory, and opens the file that a running agent locks. */

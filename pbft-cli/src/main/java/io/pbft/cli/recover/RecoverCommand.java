@@ -205,7 +205,7 @@ public final class RecoverCommand extends CommandGroup {
                 RecoveryAgent agent = new RecoveryAgent(
                         agentDirectory,
                         data,
-                        new Peers.OverNetwork(data.id(), agentDirectory.recoveryKey()),
+                        new Peers.OverNetwork(data.id(), agentDirectory.unlock()),
                         new ReplicaControl.Shell(stopCommand, startCommand),
                         System::currentTimeMillis,
                         Duration.ofSeconds(giveUpSeconds));

@@ -1,5 +1,9 @@
 package io.pbft.cli.run;
 
+import io.pbft.crypto.KeyFiles;
+import io.pbft.crypto.Passphrase;
+import io.pbft.crypto.ProcessPassphrase;
+import io.pbft.replica.server.ReplicaFolder;
 import io.pbft.support.CliException;
 import io.pbft.transport.DaemonThreads;
 import java.io.BufferedReader;
@@ -10,6 +14,7 @@ import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
@@ -53,10 +58,18 @@ public final class ReplicaProcess {
         List<String> arguments = new ArrayList<>(
                 List.of("replica", "--dir", dir.toString(), "--id", Integer.toString(id), "--end-with-input"));
         arguments.addAll(options);
+        // The child has no terminal, and other users could read its arguments, so the passphrase goes through the pipe.
+        Optional<Passphrase> passphrase =
+                KeyFiles.passphraseOf(ReplicaFolder.of(dir, id).key()).or(ProcessPassphrase::get);
+        passphrase.ifPresent(any -> arguments.add("--passphrase-file=-"));
         try {
             Process process = new ProcessBuilder(JavaCommand.of(jvmOptions, arguments))
                     .redirectErrorStream(true)
                     .start();
+            if (passphrase.isPresent()) {
+                process.getOutputStream().write(passphrase.get().toLine());
+                process.getOutputStream().flush();
+            }
             ReplicaProcess replica = new ReplicaProcess(id, process);
             DaemonThreads.create("output-of-replica-" + id, () -> replica.forwardOutput(lines, atEnd))
                     .start();

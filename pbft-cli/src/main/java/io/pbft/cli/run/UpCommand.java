@@ -8,6 +8,7 @@ import io.pbft.cli.service.ServiceOptions;
 import io.pbft.cli.support.CommandRunner;
 import io.pbft.cli.support.ShutdownSignal;
 import io.pbft.client.admin.AdminClient;
+import io.pbft.crypto.ProcessPassphrase;
 import io.pbft.protocol.BuiltInService;
 import io.pbft.protocol.ClusterConfig;
 import io.pbft.protocol.Limits;
@@ -189,6 +190,7 @@ public final class UpCommand implements Callable<Integer> {
             for (int replica : replicaIds(directory, cluster)) {
                 running.add(start(directoryOf(directory, replica), replica, behaviours.get(replica)));
             }
+            ProcessPassphrase.stopAsking();
             return supervise(directory, cluster, running, behaviours.keySet());
         } finally {
             ReplicaProcess.stopAll(running, STOP_TIMEOUT);

@@ -15,6 +15,7 @@ import io.pbft.crypto.Bytes;
 import io.pbft.crypto.Digest;
 import io.pbft.crypto.Ed25519;
 import io.pbft.crypto.KeyFiles;
+import io.pbft.crypto.Passphrase;
 import io.pbft.protocol.ClusterConfig;
 import io.pbft.replica.kv.KvStateMachine;
 import io.pbft.replica.server.ReplicaFolder;
@@ -122,6 +123,24 @@ class RecoverCommandTest {
                 .isInstanceOf(PbftException.class);
         run("recover", "disable", "--dir", dir);
         run("incr", "--dir", dir, "counter");
+    }
+
+    @Test
+    void agentEncryptsTheNewKeyWithTheReplicasPassphrase() throws Exception {
+        Passphrase.setDefault(Passphrase.of("correct horse".toCharArray()));
+        try {
+            startWithRecovery(4);
+            Path key = ReplicaFolder.of(data(1), 1).key();
+            Bytes before = KeyFiles.readPrivate(key);
+
+            recover(1);
+
+            replicas.awaitVoting(1, 2);
+            assertThat(key).content().contains("BEGIN ENCRYPTED PRIVATE KEY");
+            assertThat(KeyFiles.readPrivate(key)).isNotEqualTo(before);
+        } finally {
+            Passphrase.setDefault(null);
+        }
     }
 
     /** Replica 0 dials none of its peers, and they all dial it with keys that it does not know. */
@@ -266,7 +285,7 @@ class RecoverCommandTest {
         RecoveryAgent agent = new RecoveryAgent(
                 own,
                 new ReplicaDirectoryRebuilder(data(id), id),
-                new Peers.OverNetwork(id, own.recoveryKey()),
+                new Peers.OverNetwork(id, own.unlock()),
                 control,
                 System::currentTimeMillis,
                 Duration.ofMinutes(1));

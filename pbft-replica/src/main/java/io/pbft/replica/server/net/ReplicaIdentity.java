@@ -55,8 +55,16 @@ public final class ReplicaIdentity {
     }
 
     private static boolean isNextKeyActive(ClusterConfig cluster, int id, ReplicaFolder folder) {
-        return Files.exists(folder.nextKey())
-                && cluster.key(NodeId.replica(id)).equals(publicKey(KeyFiles.readPrivate(folder.nextKey())));
+        PublicKey listed = cluster.key(NodeId.replica(id));
+        try {
+            return Files.exists(folder.nextKey()) && listed.equals(publicKey(KeyFiles.readPrivate(folder.nextKey())));
+        } catch (KeyFiles.KeyFileException e) {
+            // A next key with a different passphrase must not stop a replica whose current key is still valid.
+            if (listed.equals(publicKey(KeyFiles.readPrivate(folder.key())))) {
+                return false;
+            }
+            throw e;
+        }
     }
 
     /** Returns the public half of the next key in hexadecimal, or an empty string if this process cannot use one. */

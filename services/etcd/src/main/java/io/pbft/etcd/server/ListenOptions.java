@@ -26,7 +26,7 @@ public record ListenOptions(
      * The PEM files for TLS. Clients must present a certificate.
      *
      * @param certificate the server's certificate, followed by any intermediate certificates
-     * @param key the server's unencrypted private key
+     * @param key the server's private key, which the default {@link io.pbft.crypto.Passphrase} opens if it is encrypted
      * @param clientAuthorities the certificates of the authorities that issue client certificates
      */
     public record Tls(Path certificate, Path key, Path clientAuthorities) {}

@@ -12,12 +12,16 @@ import io.netty.handler.ssl.SslContextBuilder;
 import io.netty.handler.ssl.SslHandler;
 import io.netty.handler.ssl.SslProvider;
 import io.netty.handler.ssl.util.InsecureTrustManagerFactory;
+import io.pbft.crypto.KeyFiles;
+import java.io.ByteArrayInputStream;
 import java.io.IOException;
+import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.Arrays;
 import java.util.List;
 import java.util.Objects;
+import java.util.Optional;
 import javax.net.ssl.SSLContext;
 import org.jspecify.annotations.Nullable;
 
@@ -49,7 +53,7 @@ public final class ServerTls {
             }
         }
         try {
-            context = SslContextBuilder.forServer(certificate.toFile(), key.toFile())
+            context = builder(certificate, key)
                     .trustManager(clientAuthorities == null ? null : clientAuthorities.toFile())
                     .clientAuth(clientAuthorities == null ? ClientAuth.NONE : ClientAuth.REQUIRE)
                     .sslProvider(SslProvider.JDK)
@@ -59,8 +63,17 @@ public final class ServerTls {
             checkKeyMatchesCertificate(certificate, key);
         } catch (IllegalArgumentException e) {
             throw new IOException(
-                    "Cannot set up TLS. " + e.getMessage() + ". Use PEM files and an unencrypted private key", e);
+                    "Cannot set up TLS. " + e.getMessage() + ". Use PEM files, and PKCS#8 for an encrypted key", e);
         }
+    }
+
+    private static SslContextBuilder builder(Path certificate, Path key) throws IOException {
+        Optional<String> decrypted = KeyFiles.decryptPem(key);
+        return decrypted.isEmpty()
+                ? SslContextBuilder.forServer(certificate.toFile(), key.toFile())
+                : SslContextBuilder.forServer(
+                        new ByteArrayInputStream(Files.readAllBytes(certificate)),
+                        new ByteArrayInputStream(decrypted.get().getBytes(StandardCharsets.US_ASCII)));
     }
 
     /**
