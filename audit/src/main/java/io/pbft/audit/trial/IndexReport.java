@@ -3,30 +3,38 @@ package io.pbft.audit.trial;
 import com.fasterxml.jackson.databind.node.ArrayNode;
 import io.pbft.checkpoint.StateView;
 import io.pbft.protocol.service.JarVersion;
+import io.pbft.replica.table.DuplicateKeys;
 import io.pbft.replica.table.IndexChange;
 import java.util.List;
 import java.util.Optional;
 
-/** Reports the indexes that an activation takes offline, and checks the statements that keep indexes readable. */
+/** Reports the indexes that an activation takes offline and their duplicates, and checks the statements about their keys. */
 public record IndexReport(JarVersion jar, List<IndexChange> changes) {
     /** @param finished the state after the background work */
     public void addTo(TrialReport report, ArrayNode json, StateView finished) {
         for (IndexChange change : changes) {
             Optional<String> mismatch = change.findMismatch(finished, jar.service());
             String name = change.index() + " of the table " + change.table();
+            List<List<String>> duplicates = DuplicateKeys.rows(finished, jar.service(), change.table(), change.index());
             String summary = name + " (" + change.rows() + " rows) "
                     + (change.unavailable()
                             ? "is unavailable until it is built"
                             : mismatch.isPresent() ? "has stale entries" : "stays readable")
-                    + describeStatement(change, mismatch.isPresent());
+                    + describeStatement(change, mismatch.isPresent())
+                    + describeDuplicates(duplicates.size());
             report.line("  index", summary);
-            json.addObject()
+            ArrayNode groups = json.addObject()
                     .put("table", change.table())
                     .put("index", change.index())
                     .put("rows", change.rows())
                     .put("unavailable", change.unavailable())
                     .put("keysOfVersion", change.keysOfVersion())
-                    .put("summary", summary);
+                    .put("summary", summary)
+                    .putArray("duplicates");
+            for (List<String> rows : duplicates) {
+                report.line("  duplicate", String.join(" ", rows));
+                rows.forEach(groups.addArray()::add);
+            }
             if (isStated(change) && change.unavailable() && mismatch.isEmpty()) {
                 report.warn(jar.service() + ": cannot check the statement about the index " + name
                         + ". If an earlier version was still building it, repeat the trial with a later backup");
@@ -38,6 +46,11 @@ public record IndexReport(JarVersion jar, List<IndexChange> changes) {
                             + (isStated(change) ? "Remove withIndexKeysOfVersion" : "Rename the index")
                             + " to rebuild it"));
         }
+    }
+
+    private static String describeDuplicates(int count) {
+        String atLeast = count == DuplicateKeys.LISTED_MAX ? "at least " : "";
+        return count == 0 ? "" : ". It is unique, but several rows already share " + atLeast + count + " of its keys";
     }
 
     private boolean isStated(IndexChange change) {

@@ -1,12 +1,15 @@
 package io.pbft.examples.registry;
 
 import io.pbft.protocol.service.Command;
+import io.pbft.protocol.service.Page;
 import io.pbft.protocol.service.Query;
 import io.pbft.protocol.service.Rejection;
+import java.time.Instant;
+import java.util.Optional;
 
 /** The registry's operations and results, which a client can use with only {@code pbft-client}. */
 public interface RegistryApi {
-    /** An asset and the organization that owns it. Each operation returns the asset as it is afterwards. */
+    /** An asset and the organization that owns it. Each operation on an asset returns it as it is afterwards. */
     record Asset(String id, String owner) {}
 
     /** Creates an asset that belongs to the caller's organization. */
@@ -23,4 +26,13 @@ public interface RegistryApi {
 
     /** Reads an asset. */
     record Get(String id) implements Query<Asset> {}
+
+    /** The statement of an organization that it has examined an asset. */
+    record Certificate(String serial, String asset, String document, String issuer, Instant issued) {}
+
+    /** Issues a certificate. It fails with {@code DUPLICATE_DOCUMENT} if a different one refers to the same document. */
+    record Certify(String serial, String asset, String document) implements Command<Certificate> {}
+
+    /** Lists the certificates of an asset, with the newest first. */
+    record ListCertificates(String asset, Optional<String> cursor) implements Query<Page<Certificate>> {}
 }

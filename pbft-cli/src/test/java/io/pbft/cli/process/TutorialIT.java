@@ -112,7 +112,7 @@ class TutorialIT {
         page = page.replace("service try ", "service try --max-pause 600000 ");
         Path dir = temp.resolve("cluster");
         int late = page.indexOf("Erie is late.");
-        assertThat(followInCheckout(page.substring(0, late), dir)).isEqualTo(5);
+        assertThat(followInCheckout(page.substring(0, late), dir)).isEqualTo(6);
         String digest = run("sha256sum < registry-2.jar | cut -c1-64\n", dir).strip();
         PbftProcess erie = serverByDirectory.get("erie");
         erie.awaitErr(line -> line.contains(digest));

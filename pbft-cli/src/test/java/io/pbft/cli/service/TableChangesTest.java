@@ -427,6 +427,142 @@ class TableChangesTest {
         assertThat(query("a 9")).startsWith("[INDEX_BUILDING]");
     }
 
+    @ParameterizedTest
+    @CsvSource({"6, false, []", "7, false, [INDEX_BUILDING]", "7, true, []"})
+    void indexThatReadsAMapOfADifferentClassIsRebuiltUnlessItsKeysAreStated(int level, boolean states, String answer)
+            throws IOException {
+        String members = "static class Groups { static final Map<Integer, Integer> OF = new TreeMap<>(); }"
+                + " static { Groups.OF.put(2099, 8); }";
+        String[] edits = {"/*members*/", members, "n % 7", "Groups.OF.getOrDefault(n, 0)", "/*table*/", ""};
+        start(level, 2_100, edits);
+        edits[1] = members.replace("8", "9");
+        edits[5] = states ? ".withIndexKeysOfVersion(1, A)" : "";
+        activate(edits);
+        assertThat(query("a 9")).startsWith(answer);
+        assertThat(query("b 9")).isEqualTo("[9=9]");
+        finish();
+        assertThat(query("a 9")).isEqualTo("[2099=2099]");
+    }
+
+    /** An empty digest makes every activation rebuild the index. */
+    @ParameterizedTest
+    @CsvSource(
+            delimiter = '|',
+            value = {
+                "false | static int x; | x",
+                "false | static final int[] X = {1}; | X[0]",
+                "false | static final List<int[]> X = List.of(new int[1]); | X.get(0)[0]",
+                "false | static final List<Integer> X = B2.b ? new ArrayList<>() : List.of();"
+                        + " interface B2 { boolean b = \"\".isEmpty(); } | X.size()",
+                "false | static class P { static int x; } static class C extends P {} | C.x",
+                "false | static class P { static int x; } static class C { static final int X = P.x; } | C.X",
+                "false | static final class Box { int x; } record R(Box b) {} static final R X = new R(new Box());"
+                        + " | X.b().x",
+                "false | enum E { X; final List<Integer> all = new ArrayList<>(); } | E.valueOf(\"X\").all.size()",
+                "false | enum E { X; private static final Set<E> S = new TreeSet<>(); static int f() { return S.size(); } }"
+                        + " | Optional.of(n).map(each -> E.f()).get()",
+                "true | static final Map<String, Integer> X = Map.of(\"a\", 1); static int unrelated; | X.get(\"a\")",
+                "true | record R(int x, String s) {} static final List<R> X = List.of(new R(1, \"\")); | X.get(0).x()",
+                "true | static final java.math.BigDecimal X = java.math.BigDecimal.TEN; | X.intValue()",
+                "true | enum E { X(1), Y(2); final int c; E(int c) { this.c = c; }"
+                        + " private static final Map<Integer, E> M = new TreeMap<>();"
+                        + " static { for (E e : values()) M.put(e.c, e); } static E of(int c) { return M.get(c); } }"
+                        + " | switch (E.values()[n % 2]) { case X -> E.Y.c; case Y -> 0; }"
+            })
+    void onlyAFunctionOfConstantsHasADigestAtLevel7(boolean isConstant, String members, String function)
+            throws IOException {
+        start(7, 100, "/*members*/", members, "n % 7", function);
+        Bytes digest = store.state()
+                .get(Service.prefix("shop").concat(Bytes.utf8("_code#t#a#")))
+                .orElseThrow();
+        assertThat(digest.isEmpty()).isNotEqualTo(isConstant);
+    }
+
+    /** Returns the edits that make the index a unique. The operation x overwrites a row with an unreadable one. */
+    private static String[] unique(String function) {
+        return new String[] {
+            "r -> group(r.n()))",
+            "(Row r) -> " + function + ").unique()",
+            "default ->",
+            "case 'x' -> state.put(T.rows(n[0]).prefix(), Bytes.utf8(\"?\")); default ->"
+        };
+    }
+
+    private String tryPut(int id, int n) {
+        return replica.apply(Service.prefix("shop").concat(Bytes.utf8("put " + id + " " + n)))
+                .result()
+                .content()
+                .toUtf8();
+    }
+
+    @Test
+    void uniqueIndexNeedsLevel7() throws IOException {
+        start(6, 100);
+        assertThat(tryActivate(unique("r.n()")).failure()).isPresent();
+        replica.activate("pbft-features", 6, 7);
+        activate(unique("r.n()"));
+        assertThat(tryPut(100, 1)).startsWith("[DUPLICATE_A]");
+    }
+
+    @Test
+    void existingDuplicatesAreListedAndDoNotDisableAUniqueIndex() throws IOException {
+        start(7, 2_100, "group(r.n())", "r.n()");
+        put(2_099, 5);
+        activate(unique("r.n()"));
+        assertThat(tryPut(3_000, 3_000)).startsWith("[INDEX_BUILDING]");
+        put(5, 5);
+        assertThat(finishAndReport())
+                .contains("already share 1 of its keys", "[[\"t#0000000000000000005#\",\"t#0000000000000002099#\"]]");
+        assertThat(query("a 5")).isEqualTo("[5=5, 2099=5]");
+        assertThat(tryPut(6, 5)).startsWith("[DUPLICATE_A]");
+
+        activate(unique("r.n()"));
+        put(3_000, 3_000);
+        assertThat(finishAndReport()).contains("already share 1 of its keys");
+        activate("/*migration*/", "T.drop(state);", "Tables.of(T)", "Tables.of()");
+        finish();
+        assertThat(count("")).isZero();
+    }
+
+    @Test
+    void migrationThatBuildsAUniqueIndexItselfUpdatesTheDuplicates() throws IOException {
+        start(7, 100);
+        activate(
+                "r -> group(r.n()))", "(Row r) -> group(r.n())).unique()", "/*migration*/", "tables().migrate(state);");
+        assertThat(finishAndReport()).contains("already share 7 of its keys");
+        activate("/*migration*/", "tables().migrate(state);");
+        assertThat(count("_duplicate")).isZero();
+    }
+
+    @Test
+    void unreadableRowKeepsItsUniqueKeyButItsLeftoverEntryDoesNot() throws IOException {
+        start(7, 100, unique("r.n()"));
+        apply("x 1");
+        apply("x 2");
+        assertThat(tryPut(100, 1)).startsWith("[DUPLICATE_A]");
+        put(1, 1_001);
+        delete(2);
+        assertThat(count("_index#t#a#")).isEqualTo(101);
+        put(100, 1);
+        put(101, 2);
+        assertThat(tryPut(1, 1)).startsWith("[DUPLICATE_A]");
+    }
+
+    @Test
+    void uniqueIndexThatLacksFailedRowsAcceptsOnlyTheirKeys() throws IOException {
+        start(7, 100);
+        IntStream.range(0, 3).forEach(id -> put(id, -1));
+        activate(unique("trap(r.n())"));
+        assertThat(tryPut(100, 100)).startsWith("[INDEX_INCOMPLETE]");
+        assertThat(tryPut(0, 5)).startsWith("[DUPLICATE_A]");
+        put(0, 0);
+
+        activate(unique("r.n()"));
+        assertThat(finishAndReport()).contains("already share 1 of its keys");
+        put(1, 1);
+        assertThat(count("_duplicate")).isZero();
+    }
+
     @Test
     void passRebuildsAnIndexThatLacksAnEntryDespiteItsDigest() throws IOException {
         start(5, 100);

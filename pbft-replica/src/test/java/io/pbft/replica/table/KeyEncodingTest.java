@@ -72,6 +72,39 @@ class KeyEncodingTest {
     }
 
     @Test
+    void descendingAndUniqueIndexHasTheSpecifiedEncoding() {
+        Table.of("rows", Row.class, Key.class, Row::key, BY_DAY.unique().descending())
+                .put(state, new Row(KEY, DayOfWeek.MONDAY));
+
+        assertThat(entries())
+                .startsWith(
+                        "_index#rows#day#b2b0b1bbbea6dc#" + PARTS + " ",
+                        "_table#rows# text,integer,instant,bytes;day=text:descending:unique");
+        assertThatThrownBy(Index.of("a".repeat(55), Key.class, Row::key)::unique)
+                .hasMessageContaining("at most 54 characters");
+    }
+
+    @Test
+    void descendingKeysSortInTheOppositeOrder() {
+        Random random = new Random(1);
+        KeyType ascending = KeyType.of(Key.class);
+        KeyType descending = ascending.reversed();
+        List<Key> keys = Stream.generate(() -> new Key(
+                        random.nextBoolean() ? "" : randomText(random),
+                        random.nextLong() >> (random.nextBoolean() ? 63 : random.nextInt(64)),
+                        Instant.ofEpochSecond(random.nextInt(-1, 1), random.nextInt(2)),
+                        Bytes.fromHex("00ff00".substring(0, 2 * random.nextInt(4)))))
+                .limit(2_000)
+                .toList();
+
+        assertThat(keys.stream().sorted(Comparator.comparing(key -> descending.encode(key))))
+                .containsExactlyElementsOf(keys.stream()
+                        .sorted(Comparator.comparing((Key key) -> ascending.encode(key))
+                                .reversed())
+                        .toList());
+    }
+
+    @Test
     void entriesHaveTheSpecifiedEncoding() {
         ROWS.put(state, new Row(KEY, DayOfWeek.MONDAY));
 

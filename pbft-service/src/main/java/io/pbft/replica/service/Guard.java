@@ -8,6 +8,7 @@ import io.pbft.crypto.Bytes;
 import io.pbft.replica.Operation;
 import io.pbft.replica.StateMachine;
 import io.pbft.replica.VersionedService;
+import io.pbft.replica.table.TableAccess;
 import java.util.List;
 import java.util.Optional;
 import org.jspecify.annotations.Nullable;
@@ -114,7 +115,7 @@ public final class Guard implements Layer {
         }
 
         private void requirePermitted(Bytes start) {
-            if (!operation.rights().cover(start)) {
+            if (!operation.rights().cover(start) && !TableAccess.isExempt(start, operation.rights())) {
                 throw new IllegalStateException(
                         "client " + operation.client() + " may not use keys that begin like this one");
             }

@@ -112,9 +112,12 @@ final class BuildStep<V> {
         return new Pass(Pass.Phase.FINISHED, processed, Bytes.EMPTY);
     }
 
-    /** Deletes old failures or entries of an index, and returns their number. If there are none, the build proceeds. */
+    /** Deletes old failures, duplicates or entries of an index, and returns their number. If it is 0, the build proceeds. */
     private int clear(String index, Bytes from, int limit) {
         List<Entry> chunk = read(state, layout.failuresOf(index), Bytes.EMPTY, limit);
+        if (chunk.isEmpty() && JarBehavior.RECORDED_DUPLICATES.applies()) {
+            chunk = read(state, layout.duplicatesOf(index), Bytes.EMPTY, limit);
+        }
         if (chunk.isEmpty()) {
             chunk = read(state, layout.entriesOf(index), from, limit);
             Bytes next = chunk.isEmpty()
@@ -195,7 +198,7 @@ final class BuildStep<V> {
                 boolean isRetry = hadFailed && state.delete(layout.failure(index, key));
                 Optional<Bytes> entry = visit.entries.get(i).value();
                 if (entry.isPresent()) {
-                    add(index, key, entry.get(), isRetry);
+                    add(table.indexes.get(i), key, entry.get(), isRetry);
                 } else if (!building.contains(index) && JarBehavior.SWEPT_INDEXES.applies()) {
                     omitting.add(index);
                 }
@@ -203,15 +206,16 @@ final class BuildStep<V> {
         }
     }
 
-    private void add(String index, Bytes row, Bytes entry, boolean isRetry) {
+    private void add(Index<V> index, Bytes row, Bytes entry, boolean isRetry) {
         if (state.get(entry).isEmpty()) {
             state.put(entry, Bytes.EMPTY);
-            if (!isRetry && building.add(index)) {
+            if (!isRetry && building.add(index.name)) {
                 // The function has changed in a way that its digest does not cover, or a statement is false.
-                layout.recordMismatch(state, index, row);
-                layout.startBuild(state, index);
+                layout.recordMismatch(state, index.name, row);
+                layout.startBuild(state, index.name);
                 restarts = true;
             }
+            new UniqueKeys<>(table, state).onIndexed(index, row, entry);
         }
     }
 }

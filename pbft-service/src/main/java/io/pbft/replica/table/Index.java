@@ -1,5 +1,6 @@
 package io.pbft.replica.table;
 
+import java.util.Locale;
 import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 
@@ -10,13 +11,27 @@ import org.jspecify.annotations.Nullable;
  * @param <V> the type of the rows
  */
 public final class Index<V> {
+    private static final String DUPLICATE = "DUPLICATE_";
+
+    /** The code of a rejection has at most 64 characters. */
+    private static final int UNIQUE_NAME_MAX = 64 - DUPLICATE.length();
+
     final String name;
     final Class<?> keyClass;
     final KeyType keyType;
     final Function<V, ? extends @Nullable Object> keyOf;
+    final boolean isUnique;
+    private final boolean isDescending;
 
-    private Index(String name, Class<?> keyClass, Function<V, ? extends @Nullable Object> keyOf) {
-        this.keyType = KeyType.of(keyClass);
+    private Index(
+            String name,
+            Class<?> keyClass,
+            Function<V, ? extends @Nullable Object> keyOf,
+            boolean isUnique,
+            boolean isDescending) {
+        this.isUnique = isUnique;
+        this.isDescending = isDescending;
+        this.keyType = isDescending ? KeyType.of(keyClass).reversed() : KeyType.of(keyClass);
         this.keyClass = keyClass;
         this.name = Layout.requireName(name);
         this.keyOf = keyOf;
@@ -30,6 +45,36 @@ public final class Index<V> {
      *     literal and the function as a lambda or method reference in this call, or every activation rebuilds the index
      */
     public static <K, V> Index<V> of(String name, Class<K> keyType, Function<V, @Nullable K> keyOf) {
-        return new Index<>(name, keyType, keyOf);
+        return new Index<>(name, keyType, keyOf, false, false);
+    }
+
+    /**
+     * Returns a copy that rejects a write if a different row has the same key. The code names the index, for example {@code
+     * DUPLICATE_SERIAL_NUMBER} for {@code serial-number}. Any number of rows may be omitted from the index. Until a build of the
+     * index ends, every write that adds or changes a key fails. A jar needs feature level 7.
+     */
+    public Index<V> unique() {
+        if (name.length() > UNIQUE_NAME_MAX) {
+            throw new IllegalArgumentException("the name of a unique index has at most " + UNIQUE_NAME_MAX
+                    + " characters, because it is part of a code. Shorten " + name);
+        }
+        return new Index<>(name, keyClass, keyOf, true, isDescending);
+    }
+
+    /**
+     * Returns a copy that lists the highest key first, in all parts of the key. The bounds of a {@link Range} follow that
+     * order, so {@code from} takes the highest key. A jar needs feature level 7.
+     */
+    public Index<V> descending() {
+        return new Index<>(name, keyClass, keyOf, isUnique, true);
+    }
+
+    String duplicateCode() {
+        return DUPLICATE + name.toUpperCase(Locale.ROOT).replace('-', '_');
+    }
+
+    /** Returns this index's part of the stored layout. Any change of it causes a rebuild. */
+    String declaration() {
+        return name + "=" + keyType + (isDescending ? ":descending" : "") + (isUnique ? ":unique" : "");
     }
 }

@@ -3,6 +3,7 @@ package io.pbft.replica.table;
 import io.pbft.checkpoint.State;
 import io.pbft.checkpoint.StateView.Entry;
 import io.pbft.crypto.Bytes;
+import io.pbft.protocol.service.rules.JarBehavior;
 import java.util.HashMap;
 import java.util.Map;
 import java.util.Optional;
@@ -76,6 +77,16 @@ final class IndexBuilder<V> {
                     .findFirst();
             Bytes position = build.value();
             if (position.startsWith(layout.entriesOf(name))) {
+                // A jar can still call this code, and must then report the same duplicates as after a background build.
+                if (JarBehavior.RECORDED_DUPLICATES.applies()) {
+                    for (Entry old : state.scan(layout.duplicatesOf(name), Bytes.EMPTY, left)) {
+                        state.delete(old.key());
+                        left--;
+                    }
+                    if (left == 0) {
+                        return false;
+                    }
+                }
                 for (Scan old = new Scan(state, layout.entriesOf(name), position); old.hasNext(); left--) {
                     Bytes key = old.next().key();
                     if (left == 0) {
@@ -93,7 +104,10 @@ final class IndexBuilder<V> {
                     return false;
                 }
                 V row = table.decode(stored.key(), stored.value());
-                table.entry(declared.get(), stored.key(), row).ifPresent(entry -> state.put(entry, Bytes.EMPTY));
+                table.entry(declared.get(), stored.key(), row).ifPresent(entry -> {
+                    state.put(entry, Bytes.EMPTY);
+                    new UniqueKeys<>(table, state).onIndexed(declared.get(), stored.key(), entry);
+                });
             }
             state.delete(build.key());
         }

@@ -11,8 +11,12 @@ import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
-/** The sequence of parts in a key. A record contributes the parts of its components, in the order of their declaration. */
-record KeyType(List<PartType> parts) {
+/**
+ * The sequence of parts in a key. A record contributes the parts of its components, in the order of their declaration.
+ *
+ * @param descending the number of leading parts that sort in descending order
+ */
+record KeyType(List<PartType> parts, int descending) {
     private static final int DEPTH_MAX = 8;
 
     private static final ClassValue<List<Method>> ACCESSORS = new ClassValue<>() {
@@ -27,7 +31,7 @@ record KeyType(List<PartType> parts) {
     };
 
     static KeyType of(Class<?> type) {
-        return new KeyType(partsOf(type, 0).toList());
+        return new KeyType(partsOf(type, 0).toList(), 0);
     }
 
     private static Stream<PartType> partsOf(Class<?> type, int depth) {
@@ -42,19 +46,27 @@ record KeyType(List<PartType> parts) {
 
     /** Parses the result of {@link #toString}. */
     static KeyType parse(String text) {
-        return new KeyType(Stream.of(text.toUpperCase(Locale.ROOT).split(",", -1))
-                .filter(name -> !name.isEmpty())
-                .map(PartType::valueOf)
-                .toList());
+        return new KeyType(
+                Stream.of(text.toUpperCase(Locale.ROOT).split(",", -1))
+                        .filter(name -> !name.isEmpty())
+                        .map(PartType::valueOf)
+                        .toList(),
+                0);
+    }
+
+    KeyType reversed() {
+        return new KeyType(parts, parts.size());
     }
 
     /** Returns the parts that remain after the given leading ones. */
     KeyType after(Object... leading) {
-        return new KeyType(parts.subList(flatten(leading).size(), parts.size()));
+        int count = flatten(leading).size();
+        return new KeyType(parts.subList(count, parts.size()), Math.max(0, descending - count));
     }
 
+    /** @param other has only ascending parts */
     KeyType followedBy(KeyType other) {
-        return new KeyType(Stream.concat(parts.stream(), other.parts.stream()).toList());
+        return new KeyType(Stream.concat(parts.stream(), other.parts.stream()).toList(), descending);
     }
 
     /** Encodes all parts or only the leading ones. The result is a prefix of exactly the keys that start with those parts. */
@@ -68,7 +80,8 @@ record KeyType(List<PartType> parts) {
                 throw new IllegalArgumentException(
                         "the value for part " + (i + 1) + " does not fit a key with the parts [" + this + "]");
             }
-            Bytes part = parts.get(i).encode(values.get(i));
+            Bytes ascending = parts.get(i).encode(values.get(i));
+            Bytes part = i < descending ? PartType.reverse(ascending) : ascending;
             key = i == 0 ? part : key.concat(part);
         }
         return withinLimit(key);

@@ -21,6 +21,8 @@ import java.util.stream.Stream;
  */
 final class Layout {
     static final String LAYOUTS = "_table";
+    static final String ENTRIES = "_index";
+    static final String DUPLICATES = "_duplicate";
     static final String BUILDS = "_build";
     static final String PASSES = "_work";
     static final String FAILURES = "_failed";
@@ -50,7 +52,7 @@ final class Layout {
             throw new IllegalArgumentException("the table " + table + " has two indexes with the same name");
         }
         declared.add(keyType.toString());
-        indexes.stream().map(index -> index.name + "=" + index.keyType).sorted().forEach(declared::add);
+        indexes.stream().map(Index::declaration).sorted().forEach(declared::add);
         this.encoded = Bytes.utf8(String.join(";", declared));
     }
 
@@ -81,7 +83,12 @@ final class Layout {
 
     Bytes entriesOf(String index) {
         Bytes declaredPrefix = entriesByIndex.get(index);
-        return declaredPrefix != null ? declaredPrefix : path("_index", table, index);
+        return declaredPrefix != null ? declaredPrefix : path(ENTRIES, table, index);
+    }
+
+    /** Returns the prefix of the keys that several rows have in a unique index. */
+    Bytes duplicatesOf(String index) {
+        return path(DUPLICATES, table, index);
     }
 
     /** Returns the prefix of the unfinished builds. The value of each is the key at which the build continues. */
@@ -149,10 +156,13 @@ final class Layout {
     /** Returns the prefixes of all entries of a table, in the order in which they are deleted. */
     static List<Bytes> prefixes(String table) {
         Stream<String> kinds = JarBehavior.BACKGROUND_TABLE_CHANGES.applies()
-                ? Stream.of("_index", FAILURES, BUILDS, "_code", WRITTEN, PASSES, LAYOUTS)
-                : Stream.of("_index", BUILDS, LAYOUTS);
+                ? Stream.of(ENTRIES, FAILURES, BUILDS, "_code", WRITTEN, PASSES, LAYOUTS)
+                : Stream.of(ENTRIES, BUILDS, LAYOUTS);
         if (JarBehavior.SWEPT_INDEXES.applies()) {
             kinds = Stream.concat(Stream.of(CHECKS), kinds);
+        }
+        if (JarBehavior.RECORDED_DUPLICATES.applies()) {
+            kinds = Stream.concat(Stream.of(DUPLICATES), kinds);
         }
         return Stream.concat(Stream.of(path(table)), kinds.map(kind -> path(kind, table)))
                 .toList();
@@ -195,8 +205,8 @@ final class Layout {
                 + " the key, or copy the rows into a table with a new name in a migration");
     }
 
-    void requireBuilt(StateView view, Index<?> index) {
-        if (!check(view).orElse(declared).contains(index.name + "=" + index.keyType)
+    void requireBuilt(StateView view, Index<?> index, boolean mayLackRows) {
+        if (!check(view).orElse(declared).contains(index.declaration())
                 || view.get(buildOf(index.name)).isPresent()) {
             if (JarBehavior.BACKGROUND_TABLE_CHANGES.applies()) {
                 throw building(view, index);
@@ -204,7 +214,7 @@ final class Layout {
             throw new IllegalStateException("the index " + index.name + " of the table " + table + " is not built yet."
                     + " List the table in the service's tables(), or call buildIndexes until it returns true");
         }
-        if (JarBehavior.BACKGROUND_TABLE_CHANGES.applies() && Scan.any(view, failuresOf(index.name))) {
+        if (!mayLackRows && JarBehavior.BACKGROUND_TABLE_CHANGES.applies() && Scan.any(view, failuresOf(index.name))) {
             throw new Rejection(
                     "INDEX_INCOMPLETE",
                     "the index " + index.name + " of the table " + table + " lacks a failed row, which the replicas"
@@ -218,7 +228,8 @@ final class Layout {
             if (isMigrating()) {
                 return new Rejection(
                         ServiceCondition.BUILDING_CODE,
-                        problem + ", and builds follow the migration. Read the table with rows() instead");
+                        problem + ", and builds follow the migration. Read the table with rows() instead"
+                                + (index.isUnique ? ", and write it through a declaration without this index" : ""));
             } else if (Pass.read(view, table).map(Pass::isFinished).orElse(true)) {
                 return new Rejection(
                         "INDEX_INCOMPLETE",

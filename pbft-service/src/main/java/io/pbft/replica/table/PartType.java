@@ -63,6 +63,19 @@ enum PartType {
         };
     }
 
+    /**
+     * Reverses the order of encoded parts, by writing the complement of each byte in hexadecimal. That includes the original
+     * {@link #END}, so no result starts with a different one, and a value sorts after its extensions.
+     */
+    static Bytes reverse(Bytes part) {
+        FormatMeter.charge(part.size());
+        byte[] complement = part.toByteArray();
+        for (int i = 0; i < complement.length; i++) {
+            complement[i] = (byte) ~complement[i];
+        }
+        return end(HexFormat.of().formatHex(complement));
+    }
+
     private static Bytes end(String text) {
         return Bytes.utf8(text + END);
     }

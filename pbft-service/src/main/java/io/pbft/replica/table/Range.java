@@ -14,7 +14,7 @@ import java.util.Optional;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Consecutive rows of a {@link Table} or an {@link Index}, in ascending order. Bounds apply to the parts that follow the
+ * Consecutive rows of a {@link Table} or an {@link Index}, in its order. Bounds apply to the parts that follow the
  * leading ones, as in {@code PAYMENTS.rows("west").from(monday).until(friday)}. Immutable.
  *
  * @param <V> the type of the rows
@@ -53,7 +53,7 @@ public final class Range<V> {
         return new Range<>(table, index, base.concat(type.encode(leading)), type.after(leading), Bytes.EMPTY, HIGHEST);
     }
 
-    /** Starts at the first row with these parts or greater ones. */
+    /** Starts at the first row with these parts or later ones, which are lower in a descending index. */
     public Range<V> from(Object... parts) {
         return new Range<>(table, index, prefix, remaining, remaining.encode(parts), end);
     }
@@ -106,11 +106,12 @@ public final class Range<V> {
         }
     }
 
-    private Page<V> read(StateView view, Bytes first, int limit, long bytesMax, long stepsMax) {
+    private Page<V> read(StateView guarded, Bytes first, int limit, long bytesMax, long stepsMax) {
+        StateView view = TableAccess.ofView(guarded, table.layout);
         if (index == null) {
             table.layout.check(view);
         } else {
-            table.requireBuilt(view, index);
+            table.requireBuilt(view, index, false);
         }
         List<V> rows = new ArrayList<>();
         long bytes = 0;

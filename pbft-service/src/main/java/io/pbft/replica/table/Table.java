@@ -160,7 +160,7 @@ public final class Table<K, V> {
     }
 
     public Optional<V> get(StateView view, K key) {
-        layout.check(view);
+        layout.check(TableAccess.ofView(view, layout));
         return read(view, storedKey(key));
     }
 
@@ -175,13 +175,13 @@ public final class Table<K, V> {
         // The rows of a dropped table do not count.
         if (state.get(storedKey(key)).isPresent()
                 && (!JarBehavior.BACKGROUND_TABLE_CHANGES.applies()
-                        || layout.check(state).isPresent())) {
+                        || layout.check(TableAccess.of(state, layout)).isPresent())) {
             throw new Rejection("ALREADY_EXISTS", describe(key) + " already exists");
         }
         return put(state, row);
     }
 
-    /** Adds or replaces a row, and returns it. */
+    /** Adds or replaces a row, and returns it. A {@linkplain Index#unique unique index} may reject it. */
     public V put(State state, V row) {
         Bytes value = format.encode(row);
         if (value.size() > ROW_BYTES_MAX) {
@@ -236,6 +236,10 @@ public final class Table<K, V> {
      */
     @Deprecated(since = "0.7.0")
     public boolean buildIndexes(State state, int entriesMax) {
+        return build(TableAccess.of(state, layout), entriesMax);
+    }
+
+    private boolean build(State state, int entriesMax) {
         Optional<Pass> running =
                 JarBehavior.BACKGROUND_TABLE_CHANGES.applies() && !Layout.isMigrating() && entriesMax > 0
                         ? layout.check(state).flatMap(stored -> Pass.read(state, layout.table))
@@ -265,7 +269,7 @@ public final class Table<K, V> {
         }
         // A migration that has copied the rows into a table with the same name would otherwise lose them.
         new Scan(state, layout.rows(), Bytes.EMPTY).forEachRemaining(stored -> decode(stored.key(), stored.value()));
-        layout.drop(state);
+        layout.drop(TableAccess.of(state, layout));
     }
 
     /** Fails if this declaration does not fit the stored rows. It skips the rows that have already failed. */
@@ -295,10 +299,12 @@ public final class Table<K, V> {
     }
 
     Bytes digest(Index<?> index) {
+        // The class path can supply the same table to jars of different feature levels.
         Bytes code = digests.computeIfAbsent(
-                index.name,
-                name -> CallContext.current()
-                        .indexDigest(name, index.keyOf.getClass(), index.keyClass, format.type(), format.version()));
+                index.name + PartType.END + JarBehavior.REBUILDS_FOR_STATIC_DATA.applies(),
+                unused -> CallContext.current()
+                        .indexDigest(
+                                index.name, index.keyOf.getClass(), index.keyClass, format.type(), format.version()));
         // The same bytecode can compute different keys in the fixed environment.
         return code.isEmpty() || !JarBehavior.FIXED_ENVIRONMENT.applies() ? code : code.concat(Bytes.utf8(":fixed"));
     }
@@ -310,8 +316,9 @@ public final class Table<K, V> {
         indexes.forEach(index -> state.put(layout.codeOf(index.name), digest(index)));
     }
 
-    void requireBuilt(StateView view, Index<V> index) {
-        layout.requireBuilt(view, index);
+    /** @param mayLackRows accepts an index that lacks failed rows */
+    void requireBuilt(StateView view, Index<V> index, boolean mayLackRows) {
+        layout.requireBuilt(view, index, mayLackRows);
         if (!Layout.isMigrating()) {
             return;
         }
@@ -334,7 +341,8 @@ public final class Table<K, V> {
     }
 
     /** Writes for a jar of feature level 5, even if the service's code fails for the old row. Returns that row. */
-    private Optional<V> replace(State state, Bytes key, Optional<V> row, Bytes json) {
+    private Optional<V> replace(State guarded, Bytes key, Optional<V> row, Bytes json) {
+        State state = TableAccess.of(guarded, layout);
         Optional<List<String>> stored = layout.check(state);
         Optional<Bytes> value = state.get(key);
         if (value.isEmpty() && row.isEmpty()) {
@@ -353,6 +361,7 @@ public final class Table<K, V> {
             }
         }
         List<Bytes> added = entries(key, row);
+        removed.addAll(new UniqueKeys<>(this, state).check(key, removed, added));
         List<Bytes> kept = new ArrayList<>(removed);
         kept.retainAll(added);
         removed.removeAll(kept);
@@ -404,6 +413,7 @@ public final class Table<K, V> {
         List<Bytes> before = indexes.isEmpty() ? List.of() : entries(key, read(state, key));
         List<Bytes> added = entries(key, row);
         List<Bytes> removed = new ArrayList<>(before);
+        removed.addAll(new UniqueKeys<>(this, state).check(key, before, added));
         removed.removeAll(added);
         added.removeAll(before);
         commit(state, stored, key, row.map(present -> json), removed, added);

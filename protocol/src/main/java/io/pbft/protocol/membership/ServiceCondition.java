@@ -15,7 +15,8 @@ import java.util.TreeMap;
  * @param service the name of the service, which is empty for the unnamed service
  * @param kind one of the constants, the phase of a table's background work, or a kind of a later release
  * @param table the affected table, or an empty string
- * @param count the number of timers, of failed rows up to 100, of stale indexes, or of processed rows and index entries
+ * @param count the number of timers, of failed rows or duplicate keys up to 100, of stale indexes, or of processed rows and
+ *     index entries
  */
 @JsonIgnoreProperties(ignoreUnknown = true)
 public record ServiceCondition(String service, String kind, String table, long count) {
@@ -24,6 +25,7 @@ public record ServiceCondition(String service, String kind, String table, long c
     public static final String HELD_TIMERS = "held-timers";
     public static final String FAILED_ROWS = "failed-rows";
     public static final String STALE_INDEXES = "stale-indexes";
+    public static final String DUPLICATE_KEYS = "duplicate-keys";
 
     /** The code with which replicas reject a call to a suspended service. */
     public static final String SUSPENDED_CODE = "SUSPENDED_BY_REPAIR";
@@ -68,6 +70,8 @@ public record ServiceCondition(String service, String kind, String table, long c
             case "checking", "building", "converting", "dropping" ->
                 "is " + kind + " the table " + table + " (" + count + " rows and index entries so far)";
             case FAILED_ROWS -> "has at least " + count + " failed row" + plural + " in the table " + table;
+            case DUPLICATE_KEYS ->
+                "has at least " + count + " duplicate key" + plural + " in the unique indexes of the table " + table;
             case STALE_INDEXES ->
                 "is correcting a stale index of the table " + table + ", so earlier queries may have omitted rows";
             default -> "reports " + kind;

@@ -2,6 +2,7 @@ package io.pbft.replica.host.bytecode;
 
 import io.pbft.crypto.Bytes;
 import io.pbft.crypto.Digest;
+import io.pbft.protocol.service.rules.JarBehavior;
 import io.pbft.replica.table.Index;
 import java.io.IOException;
 import java.io.InputStream;
@@ -43,7 +44,8 @@ import org.objectweb.asm.tree.VarInsnNode;
  *
  * <p>It covers the methods that the function can reach, and those of the row's types that a library calls. If the code
  * creates an object, or a call may have several targets, it covers the whole class. The digest is empty if the function
- * is not written in exactly one call of {@link Index#of}, captures values or uses reflection.
+ * is not written in exactly one call of {@link Index#of}, captures values or uses reflection. From feature level 7
+ * on, it is also empty if the function may read mutable {@link StaticData}.
  */
 public final class IndexDigest {
     private static final int METHODS_MAX = 2_000;
@@ -88,7 +90,11 @@ public final class IndexDigest {
             }
             digest.addDataTypes(Type.getDescriptor(rowType));
             digest.addKeyType(keyType);
-            return Bytes.utf8(rowVersion + ":" + digest.hash());
+            String hash = digest.hash();
+            return JarBehavior.REBUILDS_FOR_STATIC_DATA.applies()
+                            && new StaticData(digest::load).mayBeMutableIn(digest.methods)
+                    ? Bytes.EMPTY
+                    : Bytes.utf8(rowVersion + ":" + hash);
         } catch (RuntimeException unsupported) {
             return Bytes.EMPTY;
         }

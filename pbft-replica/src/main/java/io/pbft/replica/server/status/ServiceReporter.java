@@ -19,6 +19,7 @@ import io.pbft.replica.host.timer.TimerHold;
 import io.pbft.replica.server.config.JarServices;
 import io.pbft.replica.server.config.ServiceBuild;
 import io.pbft.replica.service.Services;
+import io.pbft.replica.table.DuplicateKeys;
 import io.pbft.replica.table.TableProgress;
 import java.time.zone.ZoneRulesProvider;
 import java.util.ArrayList;
@@ -130,6 +131,9 @@ public final class ServiceReporter {
                 boolean isEarlier = stored.jars().contains(jar) && (rules == null || !rules.has(Feature.JAR_LEVELS));
                 if (!jar.isRetired() && !isEarlier) {
                     TableProgress.read(store.state(), jar.service()).forEach(table -> addTable(table, found));
+                    DuplicateKeys.count(store.state(), jar.service())
+                            .forEach((table, count) -> found.add(new ServiceCondition(
+                                    jar.service(), ServiceCondition.DUPLICATE_KEYS, table, count)));
                     if (TimerHold.isActiveFor(store.state(), jar.service())) {
                         found.add(new ServiceCondition(jar.service(), ServiceCondition.HELD_TIMERS, "", 0));
                     }

@@ -33,6 +33,7 @@ class ServiceReporterTest {
         store.state().put(bank.concat(Bytes.utf8("_work#rows#")), Bytes.fromHex("430000000000000007"));
         store.state().put(bank.concat(Bytes.utf8("_failed#rows##alice#")), Bytes.utf8("alice: invalid"));
         store.state().put(bank.concat(Bytes.utf8("_check#rows#mismatch#due#")), Bytes.utf8("rows#alice#"));
+        store.state().put(bank.concat(Bytes.utf8("_duplicate#rows#due#monday#")), Bytes.EMPTY);
         List<JarVersion> pinned = List.of(new JarVersion("bank", 2, Digest.of(bank)));
         ServiceReporter reporter = new ServiceReporter(JarServices.of(new KvStateMachine()));
 
@@ -43,7 +44,8 @@ class ServiceReporterTest {
                 .containsExactly(
                         "is converting the table rows (7 rows and index entries so far)",
                         "is correcting a stale index of the table rows, so earlier queries may have omitted rows",
-                        "has at least 1 failed row in the table rows");
+                        "has at least 1 failed row in the table rows",
+                        "has at least 1 duplicate key in the unique indexes of the table rows");
     }
 
     @Test

@@ -54,6 +54,15 @@ public enum JarBehavior {
     /** A migration also causes a rebuild if it deletes an index entry, or writes a row with different index declarations. */
     WATCHED_INDEX_ENTRIES(6),
 
+    /** Every activation rebuilds an index whose function may read mutable static data. */
+    REBUILDS_FOR_STATIC_DATA(7),
+
+    /** The build of a unique index records the keys that several rows share, and a rebuild or drop deletes these records. */
+    RECORDED_DUPLICATES(7),
+
+    /** A table reaches its layout and indexes for a client that has a prefix only for its rows. */
+    EXEMPT_TABLE_ENTRIES(7),
+
     /** The write that creates a table stores the type of its rows, because the jar of a genesis has no activation. */
     INITIAL_ROW_TYPES(6),
 

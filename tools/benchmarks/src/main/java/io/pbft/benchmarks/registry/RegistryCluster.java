@@ -74,8 +74,7 @@ record RegistryCluster(Path launcher, Path directory, int gatewayPort) {
     private void addClient(String client, String prefix) throws IOException {
         run("genesis install --dir @" + client + " @genesis" + files(".genesis"));
         save("key", "key generate --dir @" + client);
-        run("client add --dir @acme --public-key @key --prefix " + prefix + " --prefix _ --quota 1GiB --propose @add-"
-                + client);
+        run("client add --dir @acme --public-key @key --prefix " + prefix + " --quota 1GiB --propose @add-" + client);
         run("proposal submit --dir @acme" + approve("proposal", "add-" + client, ""));
         run("key install --dir @" + client + " " + client);
     }
