@@ -16,7 +16,7 @@ public final class ProcessPassphrase {
     public static final String VARIABLE = "PBFT_PASSPHRASE_FILE";
     private static final int QUESTIONS_MAX = 3;
 
-    /** The default comes first. The others were typed for further keys, such as that of a second administrator. */
+    /** The default comes first. Later entries were typed for further keys, such as a second administrator's. */
     private static final List<Passphrase> KNOWN = new ArrayList<>();
 
     /** Only the command's own thread may ask, so the threads of a running server never wait for a terminal. */
