@@ -41,6 +41,17 @@ public record StatusResult(int id, @Nullable ReplicaStatus status, String proble
                         .contains(requireStatus().state());
     }
 
+    /** Returns the address of the replica's status page, if the process that responded runs in this directory. */
+    public Optional<String> localPage(ClusterDirectory directory) {
+        try {
+            return Optional.of(AdminEndpoint.readAddress(ReplicaFolder.of(directory.path(), id).admin()))
+                    .filter(address -> status != null && status.pid() == address.pid())
+                    .map(address -> "http://127.0.0.1:" + address.port() + "/ui");
+        } catch (IOException notRunningHere) {
+            return Optional.empty();
+        }
+    }
+
     /** Returns the status. The replica must have responded. */
     public ReplicaStatus requireStatus() {
         if (status == null) {

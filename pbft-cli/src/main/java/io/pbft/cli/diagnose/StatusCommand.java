@@ -119,6 +119,8 @@ public final class StatusCommand implements Callable<Integer> {
             if (!isUnknown) {
                 printMargin(health, round, out);
             }
+            rows.forEach(row -> row.localPage(directory)
+                    .ifPresent(page -> out.println("Status page of replica " + row.id() + ": " + page)));
         }
         out.flush();
         if (work >= quorum.quorum()) {

@@ -7,6 +7,8 @@ import io.pbft.cli.Eventually;
 import io.pbft.cli.Replicas;
 import io.pbft.replica.kv.KvStateMachine;
 import io.pbft.replica.server.NewCluster;
+import io.pbft.replica.server.ReplicaFolder;
+import io.pbft.replica.server.admin.AdminEndpoint;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -46,7 +48,7 @@ class StatusWithoutKeyTest {
     }
 
     @Test
-    void healthyClusterIsShownThroughTheLocalReplica() {
+    void healthyClusterIsShownThroughTheLocalReplica() throws IOException {
         replicas.start(host, 1, new KvStateMachine());
         List.of(0, 2, 3).forEach(id -> replicas.start(elsewhere, id, new KvStateMachine()));
         replicas.awaitConnected();
@@ -55,6 +57,12 @@ class StatusWithoutKeyTest {
         assertThat(status().out()).contains("a local replica relayed the other reports");
         Eventually.holds("all reports have arrived", () -> status().out().contains("is available and can lose 1"));
         assertThat(status().exit()).isZero();
+        assertThat(status().out())
+                .as("no COMMIT is missing before the first request")
+                .doesNotContain("if their own reports", "Not all peers")
+                .containsOnlyOnce("Status page")
+                .contains("Status page of replica 1: http://127.0.0.1:"
+                        + AdminEndpoint.readAddress(ReplicaFolder.of(host, 1).admin()).port() + "/ui");
     }
 
     @Test

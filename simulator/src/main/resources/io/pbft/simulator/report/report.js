@@ -322,7 +322,7 @@ function drawMarks(fg, bg, bad) {
     else if (name === 'CHECKPOINT_STABLE') { g.fillStyle = tone('#a6761d'); g.fillRect(x - (close ? 1 : 4), y - 11, close ? 2 : 8, 22); if (roomy) caption('✓' + e.b, 12); }
     else if (name.endsWith('TIMED_OUT')) { g.strokeStyle = bad; g.fillStyle = bg; g.lineWidth = 2; g.beginPath(); g.arc(x, y, 6, 0, 7); g.fill(); g.stroke(); g.beginPath(); g.moveTo(x, y - 4); g.lineTo(x, y); g.lineTo(x + 3, y); g.stroke(); if (roomy) { g.fillStyle = bad; caption('timeout', 8); } }
     else if (name === 'VIEW_ENTERED') { g.fillStyle = '#e69f00'; g.beginPath(); g.moveTo(x, y - 9); g.lineTo(x + 10, y - 4); g.lineTo(x, y + 1); g.fill(); g.fillRect(x - 1, y - 9, 2, 18); }
-    else if (e.kind === 'violation') { g.strokeStyle = bad; g.lineWidth = 3; g.beginPath(); g.arc(x, y, 12, 0, 7); g.stroke(); g.fillStyle = bad; g.font = '700 12px system-ui, "DejaVu Sans", sans-serif'; if (e === MARKS.find(k => k.kind === 'violation')) [0, -18, 18].some(dy => label(name + '!', x + 18, y + dy, bad) || label(name + '!', x - 24 - g.measureText(name).width, y + dy, bad)); g.font = '10.5px system-ui, "DejaVu Sans", sans-serif'; }
+    else if (e.kind === 'violation') { g.strokeStyle = bad; g.lineWidth = 3; g.beginPath(); g.arc(x, y, 12, 0, 7); g.stroke(); g.fillStyle = bad; g.font = '700 12px system-ui, "DejaVu Sans", sans-serif'; if (e === MARKS.find(k => k.kind === 'violation')) [0, -18, 18].some(dy => label(name + ' violated', x + 18, y + dy, bad) || label(name + ' violated', x - 18 - g.measureText(name + ' violated').width, y + dy, bad)); g.font = '10.5px system-ui, "DejaVu Sans", sans-serif'; }
     else if (e.kind === 'crash' || e.kind === 'halt') { g.fillStyle = bad; g.fillRect(x - 1.5, y - 14, 3, 28); if (roomy) caption(e.kind, 14); }
     else if (e.kind === 'start') { g.fillStyle = '#009e73'; g.fillRect(x - 1.5, y - 14, 3, 28); if (roomy) caption('start', 14); }
     else if (e.kind === 'withhold') { g.strokeStyle = bad; g.lineWidth = 1; g.beginPath(); g.arc(x, y, 3, 0, 7); g.stroke(); }
@@ -348,6 +348,7 @@ function stateAt(lane, at) {
 }
 function showState() {
   const at = cursor < 0 ? Math.max(0, ev.findIndex(e => (axis === 'time' ? e.t : e.i) > x1) - 1) || last : cursor;
+  document.body.classList.toggle('selecting', cursor >= 0);
   const box = $('state'); box.textContent = '';
   box.append(text('p', 'at event ' + at + ', ' + ms(ev[at].t) + (cursor < 0 ? ' (right edge)' : ''), 'note'));
   const table = document.createElement('table');
@@ -394,9 +395,20 @@ const list = document.querySelector('.list'), blocks = [...list.querySelectorAll
 const lines = []; for (const b of blocks) for (const l of b.textContent.replace(/\n$/, '').split('\n')) lines.push(l);
 let listed = lines.map((_, i) => i); const PER = 250, LINE = 18;
 const mark = document.createElement('div'); mark.id = 'mark';
-function fillList(words) {
-  const all = words.toLowerCase().split(/\s+/).filter(w => w);
-  listed = []; lines.forEach((l, i) => { const low = l.toLowerCase(); if (all.every(w => low.includes(w))) listed.push(i); });
+// Returns the lines that contain all words. A number or a node's name must match whole, and a number belongs to a preceding field name.
+function matchingLines(query) {
+  const patterns = [];
+  for (const word of query.split(/\s+/).filter(w => w)) {
+    const field = /^\d+$/.test(word) && patterns.length && new RegExp('\\b' + patterns.at(-1) + ' \\d', 'i');
+    if (field && lines.some(l => field.test(l))) patterns.push('\\b' + patterns.pop() + ' ' + word + '\\b');
+    else if (/^\d+$/.test(word)) patterns.push('(?<![\\w.])' + word + '(?![\\w.])');
+    else patterns.push(word.replace(/[^\w]/g, '\\$&') + (/^[rc#]\d+$/i.test(word) ? '(?!\\d)' : ''));
+  }
+  const all = patterns.map(p => new RegExp(p, 'i'));
+  return lines.flatMap((l, i) => all.every(p => p.test(l)) ? [i] : []);
+}
+function fillList(query) {
+  listed = matchingLines(query);
   list.textContent = '';
   for (let i = 0; i < listed.length; i += PER) { const b = document.createElement('pre'); b.textContent = listed.slice(i, i + PER).map(k => lines[k]).join('\n') + '\n'; list.append(b); }
   $('shown').textContent = listed.length + ' of ' + lines.length + ' lines'; document.body.dataset.lines = listed.length;
@@ -441,9 +453,9 @@ function parseSeqs(s) {
   return parts.length ? q => q !== undefined && parts.some(p => q >= p[0] && q <= p[1]) : null;
 }
 function search() {
-  const words = $('search').value.toLowerCase().split(/\s+/).filter(w => w);
-  hitList = []; if (words.length) lines.forEach((l, i) => { const low = l.toLowerCase(); if (words.every(w => low.includes(w))) hitList.push(i); });
-  $('hits').textContent = words.length ? hitList.length + ' found' : '';
+  const query = $('search').value.trim();
+  hitList = query ? matchingLines(query) : [];
+  $('hits').textContent = query ? hitList.length + ' found' : '';
 }
 function hit(step) { search(); if (!hitList.length) return; const next = step > 0 ? hitList.find(i => i > cursor) : hitList.filter(i => i < cursor || cursor < 0).pop(); select(next === undefined ? hitList[step > 0 ? 0 : hitList.length - 1] : next); }
 function step(by, sameLane) {
@@ -453,6 +465,8 @@ function step(by, sameLane) {
   select(i);
 }
 const redo = () => { later(); showState(); };
+const deselect = () => { cursor = -1; picked = null; redo(); };
+$('deselect').addEventListener('click', deselect);
 // Filters by sequence number, and scrolls to the matches if none is visible.
 function filterSeqs(s) {
   seqs = parseSeqs(s); redo();
@@ -492,7 +506,7 @@ canvas.addEventListener('pointermove', e => {
   if (found) { tip.textContent = ''; if (found.m) fields(found.m, tip); else tip.append(text('span', lines[found.e.i].trim())); tip.style.left = Math.min(x + 14, W - 350) + 'px'; tip.style.top = Math.min(y + 14, HEIGHT - 40) + 'px'; }
   if (was !== hover) later();
 });
-canvas.addEventListener('pointerup', e => { const was = drag; drag = null; if (was && !was.moved) { const [x, y] = point(e), found = at(x, y); if (found) select(found.m ? found.m.s : found.e.i); else { cursor = -1; picked = null; redo(); } } });
+canvas.addEventListener('pointerup', e => { const was = drag; drag = null; if (was && !was.moved) { const [x, y] = point(e), found = at(x, y); if (found) select(found.m ? found.m.s : found.e.i); else deselect(); } });
 canvas.addEventListener('pointerleave', () => { $('tip').hidden = true; hover = null; later(); });
 ladder.addEventListener('pointerdown', e => { drag = { x: e.clientX, x0, x1, moved: true }; ladder.setPointerCapture(e.pointerId); });
 ladder.addEventListener('pointermove', e => { if (drag) { const d = (e.clientX - drag.x) / (W - LEFT) * (drag.x1 - drag.x0); view(drag.x0 - d, drag.x1 - d); } });
@@ -501,7 +515,7 @@ for (const c of [canvas, ladder]) c.addEventListener('wheel', e => { e.preventDe
 document.addEventListener('keydown', e => {
   if (/INPUT|SELECT|TEXTAREA/.test(document.activeElement.tagName) || e.ctrlKey || e.metaKey || e.altKey) return;
   const mid = cursor >= 0 ? pos(cursor) : (x0 + x1) / 2;
-  const keys = { ArrowRight: () => step(1, e.shiftKey), ArrowLeft: () => step(-1, e.shiftKey), '+': () => zoom(.7, mid), '=': () => zoom(.7, mid), '-': () => zoom(1.4, mid), a: () => pan(-.25), d: () => pan(.25), 0: whole, Home: home, f: () => select(D.firstWrong), '/': () => $('search').focus(), Escape: () => { cursor = -1; picked = null; redo(); } };
+  const keys = { ArrowRight: () => step(1, e.shiftKey), ArrowLeft: () => step(-1, e.shiftKey), '+': () => zoom(.7, mid), '=': () => zoom(.7, mid), '-': () => zoom(1.4, mid), a: () => pan(-.25), d: () => pan(.25), 0: whole, Home: home, f: () => select(D.firstWrong), '/': () => $('search').focus(), Escape: deselect };
   if (keys[e.key]) { e.preventDefault(); keys[e.key](); }
 });
 addEventListener('resize', later); new ResizeObserver(later).observe($('picture')); darkGround.addEventListener('change', later);

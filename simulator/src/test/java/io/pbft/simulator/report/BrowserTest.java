@@ -41,15 +41,17 @@ class BrowserTest {
               };
               b.probeColours = inked();
               // Redraws the diagram, and records the area of each text inside it.
-              const pen = c.getContext('2d'), fill = pen.fillText, areas = [];
+              const pen = c.getContext('2d'), fill = pen.fillText, areas = [], texts = [];
               pen.fillText = (s, x, y) => {
                 const m = pen.measureText(s);
+                texts.push(s);
                 if (x > 96) areas.push([x - m.actualBoundingBoxLeft, y - m.actualBoundingBoxAscent,
                   x + m.actualBoundingBoxRight, y + m.actualBoundingBoxDescent]);
                 fill.call(pen, s, x, y);
               };
               window.pbftReport.seq('');
               pen.fillText = fill;
+              b.probeTexts = texts.join('|');
               b.probeLabels = areas.length;
               b.probeOverlaps = areas.filter((p, i) => areas.slice(0, i)
                 .some(q => p[0] < q[2] && p[2] > q[0] && p[1] < q[3] && p[3] > q[1])).length;
@@ -67,7 +69,13 @@ class BrowserTest {
               grep.value = 'execute r1';
               grep.dispatchEvent(new Event('input'));
               b.probeLines = b.lines;
+              const search = document.getElementById('search');
+              search.value = search.placeholder;
+              search.dispatchEvent(new Event('input'));
+              b.probeHits = parseInt(document.getElementById('hits').textContent);
               window.pbftReport.select(10);
+              b.probeDetailsHidden = Math.max(0,
+                Math.floor(document.getElementById('selected').getBoundingClientRect().bottom - innerHeight));
               b.probeLadder = b.ladder;
               document.querySelector('.copy').click();
               b.probeSelected = document.getElementById('selected').textContent.length;
@@ -84,6 +92,8 @@ class BrowserTest {
 
     /** The sequence number that the probe filters for first. */
     private String far = "1";
+
+    private int windowWidth = 1400;
 
     private static Optional<Path> chromium() {
         String path = System.getenv().getOrDefault("PATH", "");
@@ -119,7 +129,7 @@ class BrowserTest {
                 "--disable-background-networking",
                 "--disable-component-update",
                 "--disable-sync",
-                "--window-size=1400,900",
+                "--window-size=" + windowWidth + ",900",
                 "--user-data-dir=" + Files.createDirectory(directory.resolve("profile" + fragment)),
                 "--dump-dom",
                 file.toUri() + fragment));
@@ -180,6 +190,10 @@ class BrowserTest {
                 .filter(line -> line.contains("execute") && line.contains("r1"))
                 .count();
         assertThat(number(dom, "probe-lines")).isEqualTo((int) executed);
+        long commits = model.eventLines().stream()
+                .filter(line -> line.contains(" r2 ") && line.contains(" COMMIT ") && line.contains(" seq 7 "))
+                .count();
+        assertThat(number(dom, "probe-hits")).isPositive().isEqualTo((int) commits);
         assertThat(number(dom, "probe-selected")).isPositive();
         assertThat(number(dom, "probe-ladder")).isPositive();
     }
@@ -208,7 +222,10 @@ class BrowserTest {
 
     @Test
     void aViolationWithTwinsAndLiesIsDrawn() throws Exception {
+        windowWidth = 700;
         String dom = dom(HtmlReport.render(HtmlReportTest.run(HtmlReportTest.UNSAFE)));
+        assertThat(dom).containsPattern("data-probe-texts=\"[^\"]*agreement violated");
+        assertThat(number(dom, "probe-details-hidden")).as("pixels below the window").isZero();
         assertThat(dom).contains("data-ready=\"yes\"", "data-folded").doesNotContain("data-error");
         assertThat(number(dom, "arrows")).isNotNegative();
     }

@@ -126,10 +126,14 @@ public final class Diagnosis {
             return "It is unknown whether the cluster is available: " + silent + " of " + quorum.replicas()
                     + " replicas are connected, but do not report their status.";
         }
-        return "The cluster is unavailable: "
-                + all.stream().filter(Diagnosis::isAbleToVote).count() + " of " + quorum.replicas()
-                + " replicas are able to vote, and a quorum needs " + quorum.quorum() + " that are"
-                + " connected to each other.";
+        List<ProbeResult> able = all.stream().filter(Diagnosis::isAbleToVote).toList();
+        if (able.size() < quorum.quorum()) {
+            return "The cluster is unavailable: " + able.size() + " of " + quorum.replicas()
+                    + " replicas are able to vote, and a quorum needs " + quorum.quorum() + ".";
+        }
+        return able.stream().filter(probe -> isConnectedToQuorum(quorum, probe)).count() >= quorum.quorum()
+                ? "The cluster is unavailable until its replicas agree on a primary."
+                : "The cluster is unavailable: too few of its replicas are connected to each other.";
     }
 
     private static String describe(Margin margin) {
@@ -193,7 +197,7 @@ public final class Diagnosis {
                         .contains(status(probe).state());
     }
 
-    private boolean isConnectedToQuorum(ProbeResult probe) {
+    private static boolean isConnectedToQuorum(Quorum quorum, ProbeResult probe) {
         return Readiness.hasQuorum(quorum, status(probe).connectedReplicas().size());
     }
 
@@ -216,7 +220,7 @@ public final class Diagnosis {
         if (voting + silent < quorum.quorum()) {
             List<Integer> down = idsNotMatching(Diagnosis::isAbleToVote);
             boolean cut = up >= quorum.quorum();
-            boolean leaderless = cut && runningReplicas.stream().allMatch(this::isConnectedToQuorum);
+            boolean leaderless = cut && runningReplicas.stream().allMatch(probe -> isConnectedToQuorum(quorum, probe));
             String leaderlessRemedy = doStatesDiffer(quorum, probes)
                     ? "Their states differ. Follow the remedy for STATES_DIFFER."
                     : margin.verdicts().isEmpty()
@@ -424,7 +428,7 @@ public final class Diagnosis {
         for (ProbeResult probe : runningReplicas) {
             ReplicaStatus status = status(probe);
             // A replica without a quorum of connections is already covered by a connectivity finding.
-            if (!status.state().equals("VIEW_CHANGE") || !isConnectedToQuorum(probe)) {
+            if (!status.state().equals("VIEW_CHANGE") || !isConnectedToQuorum(quorum, probe)) {
                 continue;
             }
             boolean alone = inView.getOrDefault(status.view(), 0) < quorum.weak();

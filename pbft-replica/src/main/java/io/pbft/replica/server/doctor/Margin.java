@@ -73,7 +73,10 @@ public record Margin(
                         "About replica " + each.peer() + ", replica " + each.reporter() + " reports that " + each.text()
                                 + "."))
                 .toList();
+        // Nothing is missing before the first batch. A faulty replica cannot hide a batch that a correct one reports.
+        boolean isFresh = running.stream().allMatch(probe -> Diagnosis.status(probe).lastExecuted() == 0);
         List<Integer> unobserved = ids.stream()
+                .filter(id -> !isFresh)
                 .filter(id -> voters.stream().anyMatch(probe -> probe.id() != id && !hasObservedCommit(probe, id)))
                 .toList();
         int spare = largestGroup(ids, doubts, cluster.quorum().quorum()).size()

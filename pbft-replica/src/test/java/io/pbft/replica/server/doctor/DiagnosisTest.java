@@ -111,6 +111,17 @@ class DiagnosisTest {
     }
 
     @Test
+    void headlineOfAFailoverNamesTheMissingPrimary() {
+        seen.replaceAll(one -> sighting(one.id(), "VIEW_CHANGE", 1, 0));
+        seen.set(0, ProbeResult.unreachable(0, "host0", ProbeResult.NOT_CONNECTED));
+        assertThat(health().headline()).isEqualTo("The cluster is unavailable until its replicas agree on a primary.");
+
+        seen.replaceAll(one -> sighting(status(one.id(), "NO_QUORUM", 1, List.of(), SOUND, null, null), 0, 1L << 40));
+        assertThat(health().headline())
+                .isEqualTo("The cluster is unavailable: too few of its replicas are connected to each other.");
+    }
+
+    @Test
     void oneUnreachableReplicaWarnsAndTwoBlock() {
         seen.set(3, ProbeResult.unreachable(3, "host3", ProbeResult.CONNECTION_REFUSED));
         assertThat(said())
