@@ -10,10 +10,13 @@ import io.pbft.client.Reply;
 import io.pbft.client.WrongServiceException;
 import io.pbft.crypto.Bytes;
 import io.pbft.protocol.Emitted;
+import io.pbft.protocol.Limits;
 import io.pbft.protocol.Place;
+import io.pbft.protocol.service.BoundedEncoding;
 import io.pbft.protocol.service.Bundle;
 import io.pbft.protocol.service.Service;
 import java.time.Instant;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.Function;
@@ -33,6 +36,7 @@ public final class ServiceClient<Q, R> {
 
     private final PbftClient client;
     private final Service<Q, R> service;
+    private final Bytes namePrefix;
 
     /**
      * Creates a typed client.
@@ -42,27 +46,28 @@ public final class ServiceClient<Q, R> {
     public ServiceClient(PbftClient client, Service<Q, R> service) {
         this.client = client;
         this.service = service;
+        this.namePrefix = service.name().isEmpty() ? Bytes.EMPTY : Service.prefix(service.name());
     }
 
     /** Executes an operation and waits for the result. */
     public R call(Q operation) {
-        return toAnswer(client.call(service.encode(operation))).value();
+        return toAnswer(client.call(encode(operation))).value();
     }
 
     /** Submits an operation asynchronously. */
     public CompletableFuture<Answer<R>> submit(Q operation) {
-        return client.submit(service.encode(operation)).thenApply(this::toAnswer);
+        return client.submit(encode(operation)).thenApply(this::toAnswer);
     }
 
     /** Runs a query as a fast read, which is linearizable, and waits for the result. */
     public R query(Q query) {
-        return toAnswer(client.query(service.encode(query), ReadMode.FAST_RESULT_ONLY))
+        return toAnswer(client.query(encode(query), ReadMode.FAST_RESULT_ONLY))
                 .value();
     }
 
     /** Submits a query asynchronously. */
     public CompletableFuture<Answer<R>> read(Q query, ReadMode mode) {
-        return client.read(service.encode(query), mode).thenApply(this::toAnswer);
+        return client.read(encode(query), mode).thenApply(this::toAnswer);
     }
 
     /**
@@ -86,15 +91,14 @@ public final class ServiceClient<Q, R> {
      * keys of the delivered events are the service's own keys, without its name.
      */
     public Following follow(Bytes prefix, Place after, Follower<Emitted> follower) {
-        Bytes name = service.name().isEmpty() ? Bytes.EMPTY : Service.prefix(service.name());
-        Bytes wanted = name.concat(prefix);
+        Bytes wanted = namePrefix.concat(prefix);
         // The keys of all named services sort after those of the unnamed service.
         Bytes below = wanted.isEmpty() ? Bytes.wrap(new byte[] {Service.NAMED}) : Bytes.EMPTY;
         return client.follow(wanted, below, after, new Follower<>() {
             @Override
             public void onEvents(List<Emitted> events) {
                 follower.onEvents(events.stream()
-                        .map(event -> stripServicePrefix(name, event))
+                        .map(event -> stripServicePrefix(namePrefix, event))
                         .toList());
             }
 
@@ -115,10 +119,36 @@ public final class ServiceClient<Q, R> {
         return new Emitted(event.place(), event.timeMillis(), event.client(), key, event.body());
     }
 
+    private Bytes encode(Q operation) {
+        Bytes encoded = BoundedEncoding.encodeOperation(service.operations(), operation);
+        requireFits((long) namePrefix.size() + encoded.size());
+        return namePrefix.concat(encoded);
+    }
+
+    /** Encodes the parts of a bundle, and fails as soon as they exceed the size of an operation. */
+    static <T> List<Bytes> encodeAll(List<T> operations, Function<T, Bytes> encoder) {
+        List<Bytes> parts = new ArrayList<>();
+        long size = 0;
+        for (T operation : operations) {
+            Bytes part = encoder.apply(operation);
+            size += part.size();
+            requireFits(size);
+            parts.add(part);
+        }
+        return parts;
+    }
+
+    private static void requireFits(long size) {
+        if (size > Limits.OPERATION_BYTES_MAX) {
+            throw new IllegalArgumentException("an operation or bundle may have at most " + Limits.OPERATION_BYTES_MAX
+                    + " bytes, but this one has at least " + size + ". Split it into several calls");
+        }
+    }
+
     private List<R> runBundle(List<Q> operations, Function<Bytes, Reply> send) {
         try {
             return decodeResults(send.apply(
-                    Bundle.of(operations.stream().map(service::encode).toList())));
+                    Bundle.of(encodeAll(operations, this::encode))));
         } catch (OperationFailedException e) {
             throw String.valueOf(e.getMessage()).endsWith(BUNDLE_AT_KEY_VALUE_SERVICE)
                     ? e.withAdvice("The cluster does not execute bundles for this service. It needs a pinned jar and"

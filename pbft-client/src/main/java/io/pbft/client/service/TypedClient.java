@@ -7,6 +7,7 @@ import io.pbft.client.ReadMode;
 import io.pbft.crypto.Bytes;
 import io.pbft.protocol.Emitted;
 import io.pbft.protocol.Place;
+import io.pbft.protocol.service.BoundedEncoding;
 import io.pbft.protocol.service.Format;
 import io.pbft.protocol.service.Query;
 import io.pbft.protocol.service.Service;
@@ -34,25 +35,25 @@ public final class TypedClient {
     /** Orders and executes a command or query, and waits for the result. */
     public <R> R call(TypedOperation<R> operation) {
         Format<R> results = TypedOperations.results(operation);
-        return decode(results, raw.call(TypedOperations.encode(operation)));
+        return decode(results, raw.call(encode(operation)));
     }
 
     /** Submits a command or query asynchronously. The answer has a receipt. */
     public <R> CompletableFuture<Answer<R>> submit(TypedOperation<R> operation) {
         Format<R> results = TypedOperations.results(operation);
-        return raw.submit(TypedOperations.encode(operation))
+        return raw.submit(encode(operation))
                 .thenApply(answer -> answer.with(decode(results, answer.value())));
     }
 
     /** Runs a query as a fast read, which is linearizable, and waits for the result. */
     public <R> R query(Query<R> query) {
-        return decode(TypedOperations.results(query), raw.query(TypedOperations.encode(query)));
+        return decode(TypedOperations.results(query), raw.query(encode(query)));
     }
 
     /** Submits a query asynchronously. */
     public <R> CompletableFuture<Answer<R>> read(Query<R> query, ReadMode mode) {
         Format<R> results = TypedOperations.results(query);
-        return raw.read(TypedOperations.encode(query), mode)
+        return raw.read(encode(query), mode)
                 .thenApply(answer -> answer.with(decode(results, answer.value())));
     }
 
@@ -71,8 +72,12 @@ public final class TypedClient {
         return raw.follow(prefix, after, follower);
     }
 
+    private static Bytes encode(Object operation) {
+        return BoundedEncoding.encodeOperation(TypedOperations.formatOf(operation), operation);
+    }
+
     private static List<Bytes> encodeAll(List<?> operations) {
-        return operations.stream().map(TypedOperations::encode).toList();
+        return ServiceClient.encodeAll(operations, TypedClient::encode);
     }
 
     private static <R> List<R> decodeAll(List<? extends TypedOperation<? extends R>> operations, List<Bytes> results) {

@@ -4,6 +4,7 @@ import com.google.errorprone.annotations.CanIgnoreReturnValue;
 import io.pbft.crypto.Bytes;
 import io.pbft.protocol.Limits;
 import io.pbft.protocol.service.rules.FormatMeter;
+import java.util.Collection;
 import java.util.Map;
 import org.jetbrains.annotations.ApiStatus;
 import org.jspecify.annotations.Nullable;
@@ -29,6 +30,7 @@ public final class BoundedEncoding {
     private final int bytesMax;
     private final boolean mayOmit;
     private boolean failsAtLimit = meter != null;
+    private boolean isOperation;
     private long omittedBytes;
 
     BoundedEncoding(int bytesMax, boolean mayOmit) {
@@ -48,11 +50,41 @@ public final class BoundedEncoding {
         return ((ExactJsonFormat<T>) format).encode(value, out);
     }
 
+    /** Encodes a client's operation. An exact format fails at the size limit, before it copies the rest of the value. */
+    public static <T> Bytes encodeOperation(Format<T> format, T value) {
+        if (!(format instanceof ExactJsonFormat<T> exact)) {
+            return format.encode(value);
+        }
+        BoundedEncoding out = new BoundedEncoding(Limits.OPERATION_BYTES_MAX, false);
+        out.failsAtLimit = true;
+        out.isOperation = true;
+        return exact.encode(value, out);
+    }
+
     /** Returns the size of any bytes, or the size of the value that a placeholder stands for. */
     @SuppressWarnings("ReferenceEquality") // A client could forge the content of a placeholder.
     public static long sizeOf(Bytes bytes) {
         Map.Entry<Bytes, Long> omitted = OMITTED.get();
         return omitted != null && omitted.getKey() == bytes ? omitted.getValue() : bytes.size();
+    }
+
+    /** Fails an operation before a part that cannot fit is converted. In a replica, that would change the charged steps. */
+    void reserveFor(@Nullable Object part) {
+        if (!isOperation) {
+            return;
+        }
+        if (part instanceof String string) {
+            reserve(string.length());
+        } else if (part instanceof Bytes bytes) {
+            reserve(bytes.size());
+        } else if (part instanceof byte[] array) {
+            reserve(array.length);
+        } else if (part instanceof Collection<?> elements) {
+            reserve(elements.size());
+        } else if (part instanceof Map<?, ?> entries) {
+            reserve(entries.size());
+            entries.keySet().forEach(this::reserveFor);
+        }
     }
 
     /** Fails an encoding of feature level 5 unless this many more characters fit. */

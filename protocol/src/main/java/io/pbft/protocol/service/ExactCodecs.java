@@ -126,8 +126,10 @@ final class ExactCodecs {
             require((isShortWhole ? Kind.OTHER_NUMBER : node.kind) == expected, location, scalar.description());
             return isString ? node.text() : parse(scalar, node.text(), location);
         };
-        Writer writer = (value, out, depth) -> append(
-                isLong && value instanceof Long ? value.toString() : print(scalar, value, location), quoted, out);
+        Writer writer = (value, out, depth) -> {
+            out.reserveFor(value);
+            append(isLong && value instanceof Long ? value.toString() : print(scalar, value, location), quoted, out);
+        };
         return new Codec(reader, writer, scalar.schema());
     }
 
@@ -181,6 +183,7 @@ final class ExactCodecs {
             return all;
         };
         Writer writer = (value, out, depth) -> {
+            out.reserveFor(value);
             Collection<@Nullable Object> all = empty.get();
             for (Object next : as(Collection.class, value, location, "present")) {
                 FormatMeter.charge(FormatMeter.ELEMENT_STEPS);
@@ -208,6 +211,7 @@ final class ExactCodecs {
             return all;
         };
         Writer writer = (value, out, depth) -> {
+            out.reserveFor(value);
             Map<?, ?> entries = as(Map.class, value, location, "present");
             Map<Object, Object> all = new TreeMap<>();
             entries.forEach((name, next) -> {
