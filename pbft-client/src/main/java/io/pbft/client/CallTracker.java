@@ -5,7 +5,7 @@ import io.pbft.client.core.AgreedReply;
 import io.pbft.client.core.CallFailure;
 import io.pbft.client.core.Input;
 import io.pbft.client.runtime.CallbackDispatcher;
-import io.pbft.client.runtime.OutstandingLimit;
+import io.pbft.client.runtime.ClientClock;
 import io.pbft.crypto.Bytes;
 import io.pbft.protocol.Outcome;
 import io.pbft.protocol.message.client.Request;
@@ -36,8 +36,8 @@ final class CallTracker {
                     + " was rotated, or it was never registered. Ask an administrator for a current key";
 
     private final ClientConfig config;
+    private final ClientClock clock;
     private final CallbackDispatcher callbacks;
-    private final OutstandingLimit outstandingLimit;
 
     /** Explains why calls currently time out, if the client has detected a cause. */
     private final Supplier<Optional<String>> knownCause;
@@ -51,7 +51,7 @@ final class CallTracker {
     /** Abandoned operations whose outcome may still become known, by ticket. */
     private final Map<Long, AbandonedOperation> abandonedOperations = new HashMap<>();
 
-    private record AbandonedOperation(Bytes operation, CompletableFuture<Reply> future) {}
+    private record AbandonedOperation(PendingCall call, CompletableFuture<Reply> future) {}
 
     /** The number of completions handed to the callback executor since {@link #takeCallbackCount} last ran. */
     private int callbackCount;
@@ -61,13 +61,13 @@ final class CallTracker {
 
     CallTracker(
             ClientConfig config,
+            ClientClock clock,
             CallbackDispatcher callbacks,
-            OutstandingLimit outstandingLimit,
             Supplier<Optional<String>> knownCause) {
         this.knownCause = knownCause;
         this.config = config;
+        this.clock = clock;
         this.callbacks = callbacks;
-        this.outstandingLimit = outstandingLimit;
     }
 
     /** Returns whether there are neither open calls nor abandoned operations. */
@@ -107,7 +107,7 @@ final class CallTracker {
     Optional<Input> register(PendingCall call, long ticket) {
         call.ticket = ticket;
         if (call.isDone()) {
-            outstandingLimit.release(call.operation.size());
+            call.releaseCapacity();
             return Optional.empty();
         }
         openCalls.put(ticket, call);
@@ -125,13 +125,12 @@ final class CallTracker {
 
     void registerResubmitted(PendingCall call, long ticket) {
         call.ticket = ticket;
-        call.resubmitted = true;
         openCalls.put(ticket, call);
     }
 
     /**
-     * Logs a call's number before its first transmission. From then on the call has no deadline, because the outcome of
-     * an abandoned operation is lost when a newer operation needs its slot.
+     * Logs a call's number before its first transmission. From then on the call has no deadline, because the core
+     * eventually gives up an abandoned operation, and the log would never learn its outcome.
      */
     void logNumber(long ticket, Request request, long number) {
         PendingCall call = openCalls.get(ticket);
@@ -156,9 +155,9 @@ final class CallTracker {
             complete(call, call.operation, agreed);
             return;
         }
-        AbandonedOperation operation = abandonedOperations.remove(ticket);
+        AbandonedOperation operation = removeAbandoned(ticket);
         if (operation != null) {
-            complete(operation.future(), operation.operation(), agreed);
+            complete(operation.future(), operation.call().operation, agreed);
         }
     }
 
@@ -227,17 +226,21 @@ final class CallTracker {
     void fail(long ticket, CallFailure failure) {
         if (failure == CallFailure.GIVEN_UP
                 || (failure == CallFailure.SESSION_LOST && abandonedOperations.containsKey(ticket))) {
-            AbandonedOperation operation = abandonedOperations.remove(ticket);
+            AbandonedOperation operation = removeAbandoned(ticket);
             if (operation != null) {
                 fail(
                         operation.future(),
-                        outcomeUnknownException("the client stopped retransmitting it", operation.future()));
+                        outcomeUnknownException("the client stopped retransmitting it, because the replicas ended the session or did not answer for ten minutes", operation.future()));
             }
             return;
         }
-        PendingCall call = remove(ticket);
+        PendingCall call = removeKeepingCapacity(ticket);
         if (call == null) {
             return;
+        }
+        // A write that is still being retransmitted loads the cluster, so it must keep holding back further writes.
+        if (failure != CallFailure.UNKNOWN || call.kind != PendingCall.Kind.OPERATION) {
+            call.releaseCapacity();
         }
         switch (failure) {
             case NOT_SENT ->
@@ -260,7 +263,7 @@ final class CallTracker {
                         new ReadTimeoutException("the stale read was not answered, because no quorum has confirmed the"
                                 + " replicas' state in time. Retry later, or run 'pbft doctor' to find the cause"));
             case UNKNOWN -> {
-                AbandonedOperation operation = new AbandonedOperation(call.operation, new CompletableFuture<>());
+                AbandonedOperation operation = new AbandonedOperation(call, new CompletableFuture<>());
                 abandonedOperations.put(ticket, operation);
                 // Calls that the application cancelled are not counted in the result of close().
                 unknownOutcomeCount += closing && !call.isDone() ? 1 : 0;
@@ -296,12 +299,27 @@ final class CallTracker {
     }
 
     private @Nullable PendingCall remove(long ticket) {
-        PendingCall call = openCalls.remove(ticket);
-        if (call != null && !call.resubmitted) {
-            callsByDeadline.remove(call);
-            outstandingLimit.release(call.operation.size());
+        PendingCall call = removeKeepingCapacity(ticket);
+        if (call != null) {
+            call.releaseCapacity();
         }
         return call;
+    }
+
+    private @Nullable PendingCall removeKeepingCapacity(long ticket) {
+        PendingCall call = openCalls.remove(ticket);
+        if (call != null) {
+            callsByDeadline.remove(call);
+        }
+        return call;
+    }
+
+    private @Nullable AbandonedOperation removeAbandoned(long ticket) {
+        AbandonedOperation operation = abandonedOperations.remove(ticket);
+        if (operation != null) {
+            operation.call().releaseCapacity();
+        }
+        return operation;
     }
 
     void fail(CompletableFuture<Reply> future, PbftException error) {
@@ -319,7 +337,7 @@ final class CallTracker {
         } else if (call.hasBlockedCaller) {
             CallbackDispatcher.completeDirectly(call, reply, error);
         } else {
-            callbacks.complete(call, reply, error, call.deadlineNanos - System.nanoTime());
+            callbacks.complete(call, reply, error, call.deadlineNanos - clock.nanoTime());
             callbackCount++;
         }
     }

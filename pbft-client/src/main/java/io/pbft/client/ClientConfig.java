@@ -28,7 +28,8 @@ import org.jspecify.annotations.Nullable;
  * @param cluster the cluster configuration from {@code cluster.json}
  * @param clientId the client's ID in that configuration
  * @param privateKey the client's private key (seed) of {@link Ed25519#PRIVATE_KEY_SIZE} bytes
- * @param outstandingMax the maximum number of outstanding operations and reads
+ * @param outstandingMax the maximum number of outstanding writes, including those that timed out after they were sent.
+ *     Reads have a separate limit of the same size
  * @param outstandingBytesMax their maximum total size in bytes, which must fit an operation of the largest size
  * @param whenFull the behavior of a call when either limit is reached
  * @param deadline the timeout for operations and reads that do not specify one

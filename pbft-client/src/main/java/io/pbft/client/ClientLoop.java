@@ -8,6 +8,7 @@ import io.pbft.client.core.Effects;
 import io.pbft.client.core.Input;
 import io.pbft.client.runtime.CallbackDispatcher;
 import io.pbft.client.runtime.CallbackPool;
+import io.pbft.client.runtime.ClientClock;
 import io.pbft.client.runtime.ClusterConfigTracker;
 import io.pbft.client.runtime.DeferredReplies;
 import io.pbft.client.runtime.FrameBacklog;
@@ -104,9 +105,14 @@ final class ClientLoop implements Network.Listener, Following.SubscriptionContro
 
     private final ClientConfig config;
     private final Network network;
+    final ClientClock clock;
     final CallbackDispatcher callbacks;
     private final @Nullable OperationLog log;
-    private final OutstandingLimit outstandingLimit;
+    final OutstandingLimit writeLimit;
+
+    /** Reads have their own limit, so that they do not wait for writes that the cluster cannot order. */
+    final OutstandingLimit readLimit;
+
     private final SessionEpochs epochs;
     private final ClientCore core;
     private final Sealer sealer;
@@ -145,7 +151,7 @@ final class ClientLoop implements Network.Listener, Following.SubscriptionContro
     private boolean areBufferedCallsDue;
     private long lastTicket;
     private boolean tickScheduled;
-    private long idleSinceNanos = System.nanoTime();
+    private long idleSinceNanos;
     private long invalidFrameCount;
     private final DeferredReplies laterEraReplies = new DeferredReplies();
 
@@ -160,15 +166,17 @@ final class ClientLoop implements Network.Listener, Following.SubscriptionContro
             ClientConfig config,
             Network network,
             Function<ClusterConfig, Verifier> verifierFactory,
-            OutstandingLimit outstandingLimit,
             @Nullable OperationLog log) {
         this.config = config;
         this.log = log;
         this.network = network;
-        this.outstandingLimit = outstandingLimit;
-        this.epochs = new SessionEpochs();
+        this.writeLimit = new OutstandingLimit(config.outstandingMax(), config.outstandingBytesMax());
+        this.readLimit = new OutstandingLimit(config.outstandingMax(), config.outstandingBytesMax());
+        this.clock = network.tickTimer().clock();
+        this.idleSinceNanos = clock.nanoTime();
+        this.epochs = new SessionEpochs(clock);
         this.callbacks = new CallbackDispatcher(config.callbacks(), network, config.deadline());
-        this.calls = new CallTracker(config, callbacks, outstandingLimit, this::knownCause);
+        this.calls = new CallTracker(config, clock, callbacks, this::knownCause);
         var cluster = config.cluster();
         NodeId self = NodeId.client(config.clientId());
         ClientCoreConfig limits = ClientCoreConfig.of(
@@ -271,8 +279,14 @@ final class ClientLoop implements Network.Listener, Following.SubscriptionContro
 
     /** Ends the loop when no call is open or the deadline passes. The future yields the number of unknown outcomes. */
     CompletableFuture<Integer> close(long deadlineNanos) {
+        closeLimits();
         enqueue(new Event.Close(deadlineNanos));
         return closeFuture;
+    }
+
+    private void closeLimits() {
+        writeLimit.close();
+        readLimit.close();
     }
 
     boolean isOnLoopThread() {
@@ -347,7 +361,7 @@ final class ClientLoop implements Network.Listener, Following.SubscriptionContro
         try {
             work.run();
             if (wasBusy || !calls.isIdle()) {
-                idleSinceNanos = System.nanoTime();
+                idleSinceNanos = clock.nanoTime();
             }
             if (isReadyToClose()) {
                 stop(null);
@@ -392,7 +406,7 @@ final class ClientLoop implements Network.Listener, Following.SubscriptionContro
         if (clusterTracker.followsEraChanges()) {
             network.discoverLaterEra(clusterTracker.discoveryBaseConfig());
         }
-        long nowNanos = System.nanoTime();
+        long nowNanos = clock.nanoTime();
         // The core can abandon only a call that it has received.
         if (areBufferedCallsDue || calls.hasExpired(nowNanos)) {
             begin();
@@ -469,7 +483,7 @@ final class ClientLoop implements Network.Listener, Following.SubscriptionContro
     }
 
     private void renewIdleSession() {
-        boolean paused = System.nanoTime() - idleSinceNanos > SESSION_IDLE_NANOS_MAX;
+        boolean paused = clock.nanoTime() - idleSinceNanos > SESSION_IDLE_NANOS_MAX;
         if (paused && core.report().pending() == 0) {
             long epoch = epochs.next();
             // A request that is rejected as being in the future could still be executed later. The core must therefore
@@ -532,7 +546,7 @@ final class ClientLoop implements Network.Listener, Following.SubscriptionContro
         if (message instanceof io.pbft.protocol.message.client.Reply reply && !core.needsReply(reply)) {
             return;
         }
-        if (clusterTracker.usesExpiredKey(replica, message, System.currentTimeMillis())) {
+        if (clusterTracker.usesExpiredKey(replica, message, clock.wallMillis().getAsLong())) {
             if (clusterTracker.isFromLaterEra(message)) {
                 laterEraReplies.add(replica, frame);
             } else {
@@ -732,18 +746,18 @@ final class ClientLoop implements Network.Listener, Following.SubscriptionContro
 
     private boolean isReadyToClose() {
         return closeDeadlineNanos.isPresent()
-                && (calls.hasNoOpenCalls() || System.nanoTime() - closeDeadlineNanos.get() >= 0);
+                && (calls.hasNoOpenCalls() || clock.nanoTime() - closeDeadlineNanos.get() >= 0);
     }
 
     private void stop(@Nullable Throwable cause) {
         network.close();
-        outstandingLimit.close();
+        closeLimits();
         if (cause == null) {
             for (long ticket : calls.openTickets()) {
                 stepCore(new Input.AbandonCall(ticket));
             }
         }
-        closeDeadlineNanos = Optional.of(System.nanoTime());
+        closeDeadlineNanos = Optional.of(clock.nanoTime());
         int unknown = calls.failAll(cause);
         subscriptions.failAll(
                 new ClosedException(cause == null ? "the client was closed" : "the client stopped: " + cause));
@@ -757,7 +771,7 @@ final class ClientLoop implements Network.Listener, Following.SubscriptionContro
     /** Rejects an event that arrived after the loop ended. Runs on the thread that removed it from the inbox. */
     private void rejectAfterStop(Event event) {
         if (event instanceof Event.NewCall begin) {
-            outstandingLimit.release(begin.call().operation.size());
+            begin.call().releaseCapacity();
             calls.fail(begin.call(), new ClosedException("the client is closed"));
         } else if (event instanceof Event.LoopTask work) {
             work.ifClosed().run();

@@ -7,8 +7,7 @@ import java.util.concurrent.CompletableFuture;
  * been executed, may be executed later, or may never be executed. It is executed at most once.
  *
  * <p>Do not resubmit the operation, because that would create a second operation. Wait for {@link #later()} instead.
- * Until newer operations need its slot, the client retransmits the operation under the same number, which replicas
- * never execute twice.
+ * The client keeps retransmitting the operation under the same number, which replicas never execute twice.
  */
 public final class OutcomeUnknownException extends PbftException {
     private static final long serialVersionUID = 1L;
@@ -22,7 +21,8 @@ public final class OutcomeUnknownException extends PbftException {
 
     /**
      * Returns a future that completes with the operation's outcome if that becomes known. It fails with an {@link
-     * OutcomeUnknownException} if the client stops retransmitting the operation or is closed.
+     * OutcomeUnknownException} if the client is closed, if the replicas end its session, or if they do not answer for ten
+     * minutes although a quorum is connected or rejects the client's key.
      */
     public CompletableFuture<Reply> later() {
         return later;

@@ -69,7 +69,6 @@ public final class PbftClient implements AutoCloseable {
     private static final String INTERRUPTED_MESSAGE = "interrupted while waiting for the outcome";
 
     private final ClientConfig config;
-    private final OutstandingLimit outstandingLimit;
     private final Network network;
     private final Optional<ClientThreads> sharedThreads;
     private final ClientLoop loop;
@@ -83,8 +82,7 @@ public final class PbftClient implements AutoCloseable {
         this.config = config;
         this.network = network;
         this.sharedThreads = sharedThreads;
-        this.outstandingLimit = new OutstandingLimit(config.outstandingMax(), config.outstandingBytesMax());
-        this.loop = new ClientLoop(config, network, verifiers, outstandingLimit, log);
+        this.loop = new ClientLoop(config, network, verifiers, log);
         sharedThreads.ifPresent(threads -> threads.register(this));
         loop.start();
     }
@@ -191,7 +189,7 @@ public final class PbftClient implements AutoCloseable {
     }
 
     private PendingCall loggedCall(Bytes operation, OperationLog.Entry entry) {
-        long deadlineNanos = System.nanoTime() + toCappedNanos(config.deadline());
+        long deadlineNanos = loop.clock.nanoTime() + toCappedNanos(config.deadline());
         PendingCall call = new PendingCall(operation, PendingCall.Kind.OPERATION, deadlineNanos, true, loop::cancel);
         call.logEntry = entry;
         // The entry is attached first, so that it has logged the outcome before the loop builds its next request.
@@ -356,7 +354,7 @@ public final class PbftClient implements AutoCloseable {
     private CompletableFuture<Reply> admitAndEnqueue(
             Bytes operation, PendingCall.Kind kind, Duration deadline, boolean waitedFor) {
         long waitNanos = toCappedNanos(deadline);
-        PendingCall call = new PendingCall(operation, kind, System.nanoTime() + waitNanos, waitedFor, loop::cancel);
+        PendingCall call = new PendingCall(operation, kind, loop.clock.nanoTime() + waitNanos, waitedFor, loop::cancel);
         if (!waitedFor && LOG.isDebugEnabled()) {
             call.origin = new Throwable("the call was submitted here");
         }
@@ -366,12 +364,18 @@ public final class PbftClient implements AutoCloseable {
 
     private void admitAndEnqueue(PendingCall call, long waitNanos) {
         boolean shouldWait = config.whenFull() == ClientConfig.WhenFull.WAIT && !loop.isOnLoopThread();
-        switch (outstandingLimit.acquire(call.operation.size(), shouldWait ? waitNanos : 0)) {
-            case ADMITTED -> loop.begin(call);
+        boolean isWrite = call.kind == PendingCall.Kind.OPERATION;
+        OutstandingLimit limit = isWrite ? loop.writeLimit : loop.readLimit;
+        switch (limit.acquire(call.operation.size(), shouldWait ? waitNanos : 0)) {
+            case ADMITTED -> {
+                call.admittedBy = limit;
+                loop.begin(call);
+            }
             case FULL ->
                 call.completeExceptionally(new OverloadedException("the client reached its limit of "
                         + config.outstandingMax() + " outstanding operations or " + config.outstandingBytesMax()
-                        + " bytes"));
+                        + " bytes" + (isWrite ? ", which includes operations with an unknown outcome" : "")
+                        + ". The call was not sent, so retry it later"));
             case CLOSED -> call.completeExceptionally(new ClosedException("the client is closed"));
             case INTERRUPTED ->
                 call.completeExceptionally(
@@ -483,7 +487,6 @@ public final class PbftClient implements AutoCloseable {
     }
 
     private CompletableFuture<Integer> startClosing(Duration timeout) {
-        outstandingLimit.close();
-        return loop.close(System.nanoTime() + toCappedNanos(timeout));
+        return loop.close(loop.clock.nanoTime() + toCappedNanos(timeout));
     }
 }

@@ -1,5 +1,6 @@
 package io.pbft.client;
 
+import io.pbft.client.runtime.OutstandingLimit;
 import io.pbft.crypto.Bytes;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.Consumer;
@@ -34,8 +35,9 @@ final class PendingCall extends CompletableFuture<Reply> {
     /** Set before the call reaches the loop, if the operation is logged. */
     OperationLog.@Nullable Entry logEntry;
 
-    /** Whether an earlier process sent the operation. Such a call has no deadline and counts against no limit. */
-    boolean resubmitted;
+    /** The limit that admitted the call, until {@link #releaseCapacity}. Null if an earlier process sent the operation. */
+    @Nullable
+    OutstandingLimit admittedBy;
 
     /** The stack of the application's call, if debug logging is enabled. Set before the call reaches the loop. */
     @Nullable
@@ -48,6 +50,13 @@ final class PendingCall extends CompletableFuture<Reply> {
         this.deadlineNanos = deadlineNanos;
         this.hasBlockedCaller = hasBlockedCaller;
         this.onCancel = onCancel;
+    }
+
+    void releaseCapacity() {
+        if (admittedBy != null) {
+            admittedBy.release(operation.size());
+            admittedBy = null;
+        }
     }
 
     /** Stops waiting for the result. An operation that was already sent may still be executed, at most once. */

@@ -365,6 +365,27 @@ class PbftClientTest {
     }
 
     @Test
+    void timedOutWriteHoldsBackWritesButNoReads() {
+        ClientConfig one = config.withOutstandingMax(1, 1 << 20);
+        try (PbftClient client = PbftClient.connect(one, network)) {
+            client.call(OP);
+            network.executing(false);
+            var unknown = catchThrowableOfType(
+                    OutcomeUnknownException.class, () -> PbftClient.await(client.submit(OP, SOON)));
+
+            assertThatThrownBy(() -> PbftClient.await(client.submit(OP, SOON)))
+                    .isInstanceOf(OverloadedException.class)
+                    .hasMessageContainingAll("unknown outcome", "not sent");
+            assertThat(client.query(OP, ReadMode.FAST).result()).isEqualTo(RESULT);
+
+            network.executing(true);
+            network.reconnect(0);
+            assertThat(client.call(OP).result()).isEqualTo(RESULT);
+            assertThat(unknown.later().join().result()).isEqualTo(RESULT);
+        }
+    }
+
+    @Test
     void outstandingBytesAreLimited() {
         network.executing(false);
         ClientConfig small = config.withOutstandingMax(100, Limits.OPERATION_BYTES_MAX)
@@ -380,7 +401,7 @@ class PbftClientTest {
     }
 
     @Test
-    void cancellationReleasesCapacity() throws Exception {
+    void cancelledOperationReleasesItsCapacityWithItsOutcome() throws Exception {
         ClientConfig one = config.withOutstandingMax(1, 1 << 20).withCloseTimeout(SOON);
         try (PbftClient client = PbftClient.connect(one, network)) {
             client.call(OP);

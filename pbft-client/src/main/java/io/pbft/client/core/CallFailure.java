@@ -9,7 +9,7 @@ public enum CallFailure {
     /** The operation was sent and may be executed, at most once. */
     UNKNOWN,
     /**
-     * The operation previously failed as {@link #UNKNOWN} and has now lost its slot. Its outcome will remain unknown.
+     * The operation previously failed as {@link #UNKNOWN} and is no longer retransmitted. Its outcome will remain unknown.
      */
     GIVEN_UP,
     /** The operation was sent, and then the replicas evicted the session. Its outcome will remain unknown. */

@@ -33,8 +33,9 @@ import java.util.OptionalLong;
  * <h2>Abandoned operations</h2>
  *
  * An operation that is abandoned before it is sent will never be executed. After it is sent, it remains outstanding and
- * is retransmitted under the same number until its outcome is known or a new operation needs its slot. In that case it
- * is dropped and {@code lowestNumber} advances past it, but it may still be executed once.
+ * is retransmitted under the same number, and later operations wait for its slot. The core drops it only if its session ends,
+ * or if the replicas are reachable for {@link OutstandingOperations#GIVE_UP_MILLIS} without answering it. {@code lowestNumber}
+ * then advances past it, but it may still be executed once.
  *
  * <h2>Memory bounds</h2>
  *
@@ -204,9 +205,9 @@ public final class ClientCore {
         }
     }
 
-    /** Returns whether the core needs ticks even if no operation is outstanding. */
+    /** Returns whether the core needs ticks even if the application waits for no call. */
     public boolean needsIdleTicks() {
-        return hasSubscriptions() || sender.hasTolerance();
+        return hasSubscriptions() || sender.hasTolerance() || !outstanding.isEmpty();
     }
 
     /** Returns whether there are event subscriptions. */
@@ -278,10 +279,7 @@ public final class ClientCore {
         if (operation == null || operation.isAbandoned()) {
             return;
         }
-        operation.abandon();
-        if (!operation.isAgreed()) {
-            operation.parentRequest.unabandonedCount--;
-        }
+        outstanding.abandon(operation);
         out.add(new Effect.FailCall(
                 ticket, operation.isFallbackRead() ? CallFailure.READ_UNANSWERED : CallFailure.UNKNOWN));
     }
@@ -343,6 +341,9 @@ public final class ClientCore {
 
     private void onTick(Effects out) {
         tick++;
+        if (connectedReplicas() >= replicas.quorum().quorum() || isKeyRejected()) {
+            outstanding.tickWhileReachable(out);
+        }
         batcher.tick(tick);
         sender.tick(tick, out);
         resultFetches.tick(tick, out);

@@ -14,6 +14,11 @@ import org.jspecify.annotations.Nullable;
  * them. Not thread-safe.
  */
 final class OutstandingOperations {
+    /** How long an abandoned operation keeps its slot while the replicas could answer it. */
+    static final long GIVE_UP_MILLIS = 10 * 60_000;
+
+    private static final long GIVE_UP_INTERVAL_MILLIS = 1_000;
+
     private final Supplier<ClientCoreConfig> config;
     private final ResultFetches fetches;
     private final TreeMap<Long, PendingOperation> operations = new TreeMap<>();
@@ -27,6 +32,9 @@ final class OutstandingOperations {
 
     /** Whether requests that were sent under the limits of an earlier era may still be outstanding. */
     private boolean mayExceedNewLimits;
+
+    /** A clock that stands still during an outage, see {@link #tickWhileReachable}. */
+    private long reachableMillis;
 
     OutstandingOperations(Supplier<ClientCoreConfig> config, ResultFetches fetches) {
         this.config = config;
@@ -87,11 +95,11 @@ final class OutstandingOperations {
         return entry == null || number > entry.getValue().request.lastNumber() ? null : entry.getValue();
     }
 
-    /** Returns the number of operations in flight that have not been abandoned. */
-    int unabandonedCount() {
+    /** Returns the number of operations in flight that have no agreed outcome. */
+    int unagreedCount() {
         int awaited = 0;
         for (RequestInFlight inFlight : requests.values()) {
-            awaited += inFlight.unabandonedCount;
+            awaited += inFlight.unagreedCount;
         }
         return awaited;
     }
@@ -119,43 +127,38 @@ final class OutstandingOperations {
     /** Adds a request of an earlier process, and those of its operations that have a ticket. */
     void addResubmitted(RequestInFlight inFlight, List<PendingOperation> awaited) {
         inFlight.unagreedCount = awaited.size();
-        inFlight.unabandonedCount = awaited.size();
         add(inFlight);
         awaited.forEach(this::add);
         nextNumber = inFlight.request.lastNumber() + 1;
         mayExceedNewLimits = true;
     }
 
-    /** Returns whether one more request may be sent. Drops abandoned operations if that frees capacity. */
-    boolean tryFreeCapacity(int requestsMax, Effects out) {
-        while (freeWindowSlots() <= 0) {
-            PendingOperation first = operations.firstEntry().getValue();
-            if (!first.isAbandoned()) {
-                return false;
-            }
-            drop(first, out);
+    /** Returns whether one more request may be sent (rule: sent operations stay). */
+    boolean hasCapacity(int requestsMax) {
+        return freeWindowSlots() > 0 && requests.size() < requestsMax;
+    }
+
+    void abandon(PendingOperation operation) {
+        operation.abandonedAtMillis = reachableMillis;
+    }
+
+    /** Counts a tick in which the replicas could have answered, and gives up the operations that have waited too long. */
+    void tickWhileReachable(Effects out) {
+        int tickMillis = config.get().tickMillis();
+        reachableMillis += tickMillis;
+        if (reachableMillis % GIVE_UP_INTERVAL_MILLIS < tickMillis) {
+            dropAbandonedUpTo(reachableMillis - GIVE_UP_MILLIS, out);
         }
-        if (requests.size() < requestsMax) {
-            return true;
-        }
-        for (RequestInFlight inFlight : requests.values()) {
-            if (inFlight.unabandonedCount == 0) {
-                Request request = inFlight.request;
-                dropAbandoned(operations.subMap(request.firstNumber(), request.lastNumber() + 1), out);
-                return true;
-            }
-        }
-        return false;
     }
 
     /** Drops all abandoned operations. */
     void dropAbandoned(Effects out) {
-        dropAbandoned(operations, out);
+        dropAbandonedUpTo(reachableMillis, out);
     }
 
-    private void dropAbandoned(Map<Long, PendingOperation> candidates, Effects out) {
-        for (PendingOperation operation : List.copyOf(candidates.values())) {
-            if (operation.isAbandoned()) {
+    private void dropAbandonedUpTo(long millis, Effects out) {
+        for (PendingOperation operation : List.copyOf(operations.values())) {
+            if (operation.isAbandoned() && operation.abandonedAtMillis <= millis) {
                 drop(operation, out);
             }
         }
@@ -186,9 +189,6 @@ final class OutstandingOperations {
         RequestInFlight inFlight = operation.parentRequest;
         if (!operation.isAgreed()) {
             inFlight.unagreedCount--;
-            if (!operation.isAbandoned()) {
-                inFlight.unabandonedCount--;
-            }
         }
         untrack(operation);
         if (inFlight.unagreedCount == 0) {
@@ -268,11 +268,9 @@ final class OutstandingOperations {
         part.era = whole.era;
         part.sentToAll = true;
         part.unagreedCount = 0;
-        part.unabandonedCount = 0;
         for (PendingOperation operation : operations.subMap(first, last + 1).values()) {
             operation.parentRequest = part;
             part.unagreedCount += operation.isAgreed() ? 0 : 1;
-            part.unabandonedCount += operation.isAgreed() || operation.isAbandoned() ? 0 : 1;
         }
         if (part.unagreedCount > 0) {
             add(part);

@@ -45,7 +45,9 @@ final class PendingOperation {
     private final ResultBufferBudget resultBuffers;
     private @Nullable ReplyLeaf agreedLeaf;
     private @Nullable Bytes result;
-    private boolean abandoned;
+
+    /** When the caller stopped waiting, on the clock of {@link OutstandingOperations}, or -1 while it waits. */
+    long abandonedAtMillis = -1;
 
     /** Whether only result bytes are still accepted. Votes are frozen, because a proof must come from a single era. */
     private boolean votesFrozen;
@@ -283,10 +285,6 @@ final class PendingOperation {
     }
 
     boolean isAbandoned() {
-        return abandoned;
-    }
-
-    void abandon() {
-        abandoned = true;
+        return abandonedAtMillis >= 0;
     }
 }

@@ -128,9 +128,6 @@ final class ReplyCollector {
         operation.reportVotes(replicas.quorum(), replicas.outvoted);
         RequestInFlight inFlight = operation.parentRequest;
         inFlight.unagreedCount--;
-        if (!operation.isAbandoned()) {
-            inFlight.unabandonedCount--;
-        }
         if (inFlight.unagreedCount == 0) {
             sender.closeRequest(inFlight, tick, out);
         }
@@ -142,6 +139,7 @@ final class ReplyCollector {
         isDeferred = false;
         session.advanceAgreedTime(agreed.leaf().timeMillis());
         replicas.recordResultSize(agreed.result().size());
+        operation.parentRequest.hasLargeResult |= agreed.result().size() > config.get().smallResultBytes();
         session.endIfRejected(agreed.leaf().outcome(), agreed.leaf().timeMillis());
         if (!operation.isFallbackRead() || !operation.isAbandoned()) {
             out.add(new Effect.CompleteOperation(operation.ticket, agreed));

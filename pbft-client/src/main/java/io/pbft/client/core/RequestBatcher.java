@@ -87,7 +87,7 @@ final class RequestBatcher {
 
     /** Sends the requests that are due at the end of a step. */
     void sendDue(long tick, Effects out) {
-        while (!queue.isEmpty() && session.isOpen() && tryAdmitRequest(tick, out)) {
+        while (!queue.isEmpty() && session.isOpen() && mayStartRequest(tick)) {
             sendRequest(tick, out);
         }
         if (queue.isEmpty()) {
@@ -95,13 +95,13 @@ final class RequestBatcher {
         }
     }
 
-    private boolean tryAdmitRequest(long tick, Effects out) {
+    private boolean mayStartRequest(long tick) {
         int requestsMax = config.get().requestsInFlightMax();
         if (replicas.distanceMillis() > 0 && isPacedRequestDue(tick)) {
             int paced = Math.min(PACED_REQUESTS_MAX, ROUND_TRIPS_COVERED * replicas.distanceMillis() / PACE_MILLIS_MIN);
-            return outstanding.tryFreeCapacity(requestsMax + paced, out);
+            return outstanding.hasCapacity(requestsMax + paced);
         }
-        return (flushDue || shouldSendNow()) && outstanding.tryFreeCapacity(requestsMax, out);
+        return (flushDue || shouldSendNow()) && outstanding.hasCapacity(requestsMax);
     }
 
     /** Paced requests add nothing to the bytes that may be in flight. */
@@ -137,7 +137,7 @@ final class RequestBatcher {
      * operations than are in flight, so that two alternating groups of operations merge into one.
      */
     private boolean shouldSendNow() {
-        int inFlight = outstanding.unabandonedCount();
+        int inFlight = outstanding.unagreedCount();
         return inFlight < LOW_LOAD_OPERATIONS
                 || queue.size() > Math.min(Math.max(inFlight, BATCH_OPERATIONS_MIN), Limits.REQUEST_OPERATIONS_MAX - 1)
                 || queue.bytes() >= Limits.REQUEST_BYTES_MAX;

@@ -14,8 +14,11 @@ final class RequestInFlight {
     /** The number of operations without an agreed leaf. Retransmission stops at 0. */
     int unagreedCount;
 
-    /** The number of open operations that have not been abandoned. */
-    int unabandonedCount;
+    /** Whether a large result has arrived, which may have displaced the replies to the other operations. */
+    boolean hasLargeResult;
+
+    /** The value of {@link #unagreedCount} at the last retransmission if that fetched the replies, and otherwise -1. */
+    int unagreedAtLastFetch = -1;
 
     /** Whether the request was sent to all replicas rather than only to the primary. */
     boolean sentToAll;
@@ -49,7 +52,6 @@ final class RequestInFlight {
         this.queuedAtTick = nowTick;
         this.operationBytes = request.operationBytes();
         this.unagreedCount = request.operations().size();
-        this.unabandonedCount = unagreedCount;
         this.retransmitTicks = retransmitTicks;
         this.retransmitAtTick = nowTick + retransmitTicks;
     }

@@ -1,5 +1,6 @@
 package io.pbft.client.core;
 
+import io.pbft.protocol.message.client.ReplyFetch;
 import io.pbft.protocol.message.client.Request;
 import java.util.ArrayList;
 import java.util.List;
@@ -169,10 +170,33 @@ final class RequestSender {
 
     private void retransmitWhenDue(RequestInFlight inFlight, long tick, Effects out) {
         if (inFlight.retransmitAtTick <= tick && !inFlight.exceedsWindow) {
-            backOff(inFlight, tick);
-            inFlight.overloadedReplicaBits = 0;
             retransmissions++;
-            sendToAll(inFlight, out);
+            if (inFlight.hasLargeResult && inFlight.unagreedCount != inFlight.unagreedAtLastFetch) {
+                inFlight.unagreedAtLastFetch = inFlight.unagreedCount;
+                inFlight.retransmitAtTick = tick + inFlight.retransmitTicks;
+                fetchMissingReplies(inFlight.request, out);
+            } else {
+                inFlight.unagreedAtLastFetch = -1;
+                backOff(inFlight, tick);
+                inFlight.overloadedReplicaBits = 0;
+                sendToAll(inFlight, out);
+            }
+        }
+    }
+
+    /**
+     * Asks only for the replies that are missing (rule: resends make progress). A repeated request would also bring the
+     * large results that have already arrived, and these could displace the same replies again. A fetch cannot reveal a
+     * rejection or an expired session, so the request itself follows if the fetches achieve nothing.
+     */
+    private void fetchMissingReplies(Request request, Effects out) {
+        for (int replica : replicas.connectedIds()) {
+            for (long number = request.firstNumber(); number <= request.lastNumber(); number++) {
+                PendingOperation operation = outstanding.operation(number);
+                if (operation != null && !operation.isAgreed() && !operation.hasReplyFrom(replica)) {
+                    out.add(new Effect.SendUnsigned(replica, new ReplyFetch(request.epoch(), number)));
+                }
+            }
         }
     }
 

@@ -2,7 +2,7 @@ package io.pbft.client.runtime;
 
 import static io.pbft.client.core.Input.SessionStarted.RANDOM_BITS;
 
-import java.security.SecureRandom;
+import java.util.Random;
 import java.util.concurrent.TimeUnit;
 import java.util.function.LongSupplier;
 
@@ -15,7 +15,7 @@ public final class SessionEpochs {
     /** A larger difference between the wall and monotonic clocks indicates a clock step or a suspended machine. */
     private static final long CLOCK_STEP_MILLIS_MIN = 1_000;
 
-    private final SecureRandom random = new SecureRandom();
+    private final Random random;
     private final LongSupplier wallMillis;
     private final LongSupplier nanoTime;
     private long lastEpoch;
@@ -26,13 +26,10 @@ public final class SessionEpochs {
     private long lastWallMillis;
     private long lastMonotonicNanos;
 
-    public SessionEpochs() {
-        this(System::currentTimeMillis, System::nanoTime);
-    }
-
-    SessionEpochs(LongSupplier wallMillis, LongSupplier nanoTime) {
-        this.wallMillis = wallMillis;
-        this.nanoTime = nanoTime;
+    public SessionEpochs(ClientClock clock) {
+        this.random = clock.random();
+        this.wallMillis = clock.wallMillis();
+        this.nanoTime = clock.monotonicNanos();
         this.lastWallMillis = wallMillis.getAsLong();
         this.lastMonotonicNanos = nanoTime.getAsLong();
     }

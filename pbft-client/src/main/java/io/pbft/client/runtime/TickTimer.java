@@ -11,10 +11,21 @@ import org.slf4j.LoggerFactory;
 /** Runs the ticks of all clients on an event loop with one timer per tick length. Confined to that event loop. */
 public final class TickTimer {
     private final ScheduledExecutorService eventLoop;
+    private final ClientClock clock;
     private final Map<Long, List<Runnable>> waitingByTickNanos = new HashMap<>();
 
     public TickTimer(ScheduledExecutorService eventLoop) {
+        this(eventLoop, ClientClock.system());
+    }
+
+    public TickTimer(ScheduledExecutorService eventLoop, ClientClock clock) {
+        this.clock = clock;
         this.eventLoop = eventLoop;
+    }
+
+    /** Returns the clock that the ticks follow. */
+    public ClientClock clock() {
+        return clock;
     }
 
     /** Runs {@code tick} once at the next multiple of the tick length. */
@@ -30,7 +41,7 @@ public final class TickTimer {
             waitingByTickNanos.remove(tickNanos);
             ticks.forEach(TickTimer::runIsolated);
         };
-        long delay = tickNanos - Math.floorMod(System.nanoTime(), tickNanos);
+        long delay = tickNanos - Math.floorMod(clock.nanoTime(), tickNanos);
         var unused = eventLoop.schedule(runTicks, delay, TimeUnit.NANOSECONDS);
         return ticks;
     }

@@ -29,19 +29,16 @@ class OutstandingOperationsTest extends ClientCoreFixture {
     }
 
     @Test
-    void abandonedOperationYieldsItsSlotButNotItsNumber() {
+    void laterOperationWaitsForTheWindowSlotOfAnAbandonedOne() {
         core = new ClientCore(withWindow(1), EPOCH);
-        submit(1, OP);
+        Request first = onlyRequest(submit(1, OP));
         step(new Input.AbandonCall(1));
 
-        List<Effect> out = submit(2, Bytes.utf8("two"));
+        assertThat(submit(2, Bytes.utf8("two"))).isEmpty();
 
-        assertThat(out)
-                .containsExactly(
-                        new Effect.FailCall(1, CallFailure.GIVEN_UP),
-                        new Effect.DiscardSignedRequest(1),
-                        new Effect.SendRequest(
-                                List.of(0), new Request(0, EPOCH, 2, 2, -1, List.of(Bytes.utf8("two")))));
+        List<Effect> out = answer(first, 0, 1);
+        assertThat(completed(out)).hasSize(1);
+        assertThat(operations(out)).containsExactly("two");
     }
 
     @Test
@@ -56,16 +53,55 @@ class OutstandingOperationsTest extends ClientCoreFixture {
     }
 
     @Test
-    void abandonedRequestsAreDroppedForNewOnes() {
+    void operationBehindAbandonedRequestsFailsAsNotSent() {
         for (int i = 1; i <= config.requestsInFlightMax(); i++) {
             submit(i, OP);
             step(new Input.AbandonCall(i));
         }
 
-        List<Effect> out = submit(9, OP);
+        assertThat(submit(9, OP)).isEmpty();
+        assertThat(step(new Input.AbandonCall(9))).containsExactly(new Effect.FailCall(9, CallFailure.NOT_SENT));
+        assertThat(core.needsIdleTicks()).as("the retransmissions continue").isTrue();
+    }
 
-        assertThat(out).startsWith(new Effect.FailCall(1, CallFailure.GIVEN_UP), new Effect.DiscardSignedRequest(1));
-        assertThat(onlyRequest(out).lowestUnacked()).isEqualTo(2);
+    @Test
+    void abandonedOperationIsGivenUpAfterTenMinutesWithAConnectedQuorum() {
+        core = new ClientCore(withWindow(1), EPOCH);
+        submit(1, OP);
+        step(new Input.AbandonCall(1));
+        submit(2, Bytes.utf8("two"));
+        step(new Input.ConnectionChanged(3, false));
+        assertThat(failuresIn(599)).isEmpty();
+
+        step(new Input.ConnectionChanged(2, false));
+        assertThat(failuresIn(1_200)).as("an outage does not count").isEmpty();
+        step(new Input.ConnectionChanged(2, true));
+
+        assertThat(ticks(1_000 / config.tickMillis()))
+                .containsSubsequence(
+                        new Effect.FailCall(1, CallFailure.GIVEN_UP),
+                        new Effect.DiscardSignedRequest(1),
+                        new Effect.SendRequest(
+                                List.of(0), new Request(0, EPOCH, 2, 2, -1, List.of(Bytes.utf8("two")))));
+        assertThat(failuresIn(1_200)).as("its caller still waits for the second").isEmpty();
+    }
+
+    @Test
+    void abandonedOperationOfARevokedClientIsGivenUp() {
+        submit(1, OP);
+        step(new Input.AbandonCall(1));
+        for (int replica = 0; replica < 4; replica++) {
+            step(new Input.ConnectionChanged(replica, false));
+            step(new Input.KeyRejected(replica));
+        }
+
+        assertThat(failuresIn(600)).containsExactly(new Effect.FailCall(1, CallFailure.GIVEN_UP));
+    }
+
+    private List<Effect> failuresIn(int seconds) {
+        return ticks(seconds * 1_000 / config.tickMillis()).stream()
+                .filter(Effect.FailCall.class::isInstance)
+                .toList();
     }
 
     @Test

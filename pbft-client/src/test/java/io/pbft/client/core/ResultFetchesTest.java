@@ -92,6 +92,39 @@ class ResultFetchesTest extends ClientCoreFixture {
     }
 
     @Test
+    void retransmissionFetchesTheRepliesThatLargeResultsDisplaced() {
+        Request request = onlyRequest(submit(1, 3));
+        deliverLargeResult(request, 2, 0, 1);
+        deliverLargeResult(request, 1, 0);
+        step(new Input.ConnectionChanged(2, false));
+        step(new Input.ConnectionChanged(3, false));
+
+        assertThat(unsignedIn(config.retransmitTicks())).containsExactly(fetch(0, 1), fetch(1, 1), fetch(1, 2));
+        deliverLargeResult(request, 1, 1);
+        assertThat(ticks(config.retransmitTicks())).containsExactly(fetch(0, 1), fetch(1, 1));
+        assertThat(ticks(config.retransmitTicks()))
+                .as("the fetches achieved nothing")
+                .containsExactly(new Effect.SendRequest(List.of(0, 1), request));
+        assertThat(ticks(2 * config.retransmitTicks())).containsExactly(fetch(0, 1), fetch(1, 1));
+    }
+
+    private void deliverLargeResult(Request request, int index, int... replicas) {
+        Bytes result = large(10_000, index);
+        List<ReplyLeaf> leaves = List.of(leaf(request, index, 7, Outcome.EXECUTED, result));
+        for (int replica : replicas) {
+            receive(replica, cluster.reply(replica, 0, leaves, List.of(Optional.of(result))));
+        }
+    }
+
+    private List<Effect> unsignedIn(int ticks) {
+        return ticks(ticks).stream().filter(Effect.SendUnsigned.class::isInstance).toList();
+    }
+
+    private static Effect fetch(int replica, long number) {
+        return new Effect.SendUnsigned(replica, new ReplyFetch(EPOCH, number));
+    }
+
+    @Test
     void unconfirmedResultsAreBufferedUpToALimit() {
         core = new ClientCore(
                 new ClientCoreConfig(0, Members.initial(4), 0, 64, 4, 1, 64, 50, 400, 2, 25, 1_024, 25_000, 0, 10),

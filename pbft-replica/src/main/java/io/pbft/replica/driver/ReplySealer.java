@@ -10,6 +10,7 @@ import io.pbft.protocol.message.Signed;
 import io.pbft.protocol.message.client.Reply;
 import io.pbft.replica.core.Effect;
 import io.pbft.replica.core.ReplyTree;
+import io.pbft.replica.core.execution.Replies;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
@@ -26,6 +27,13 @@ public final class ReplySealer {
     static final int REPLY_BYTES_MAX = 1 << 20;
 
     static final int REPLY_ITEMS_MAX = 1_024;
+
+    /**
+     * The limit on the large results that one client receives under one signature (rule: resends make progress). It leaves
+     * room for the leaves of a whole request in the client's send queue of 4 MiB, which would otherwise drop the same
+     * replies after every retransmission. The client receives only the digests of further results, and fetches them.
+     */
+    static final int FULL_RESULT_BYTES_MAX = 3 << 20;
 
     private final int self;
     private final Sealer sealer;
@@ -54,9 +62,13 @@ public final class ReplySealer {
         }
         indexesByClient.forEach((client, clientIndexes) -> {
             ReplySplitter parts = new ReplySplitter(root, NodeId.client(client), out);
+            long fullBytes = 0;
             for (int index : clientIndexes) {
                 Effect.UnsignedReply reply = unsignedReplies.get(index);
-                Optional<Bytes> result = reply.fullResult() ? Optional.of(reply.result()) : Optional.empty();
+                int size = reply.result().size();
+                boolean fits = fullBytes + size <= FULL_RESULT_BYTES_MAX || size <= Replies.SMALL_RESULT_BYTES;
+                Optional<Bytes> result = reply.fullResult() && fits ? Optional.of(reply.result()) : Optional.empty();
+                fullBytes += result.isPresent() ? size : 0;
                 parts.add(new Reply.Item(leaves.get(index), result, index, tree.path(index)));
             }
             parts.flush();

@@ -400,6 +400,24 @@ class BoundsTest {
     }
 
     @Test
+    void peerThatReplaysARequestCannotUseUpItsClientsQuota() {
+        List<Bytes> operations = Collections.nCopies(4, Bytes.utf8("x".repeat(200_000)));
+        CoreHarness large = new CoreHarness(4, ProtocolParameters.DEFAULT);
+        Signed<Request> request = large.request(new Request(0, CoreHarness.EPOCH, 1, 1, -1, operations));
+        large.inFlight.add(new CoreHarness.Envelope(NodeId.client(0), 0, request));
+        large.deliver();
+        int before = large.node(1).effects(Effect.SendReplies.class).size();
+        for (int i = 0; i < 100; i++) {
+            large.step(1, new Input.Received(large.verified(NodeId.replica(3), request)));
+        }
+        large.step(1, fetched(large, 1));
+
+        assertThat(large.node(1).effects(Effect.SendReplies.class).stream().skip(before))
+                .extracting(sent -> sent.replies().get(0).fullResult())
+                .containsExactly(false, false, false, false, false, false, true);
+    }
+
+    @Test
     void repeatedRequestsAreChargedForResultsThatAreOnlyHashed() {
         String operation = "x".repeat(200_000);
         List<Bytes> operations = Collections.nCopies(4, Bytes.utf8(operation));

@@ -602,6 +602,25 @@ class ReplicaDriverTest {
     }
 
     @Test
+    void resultsBeyondAClientsSendQueueAreSentAsDigests() {
+        Bytes large = Bytes.wrap(new byte[200_000]);
+        List<Effect.UnsignedReply> answers = new ArrayList<>();
+        for (int i = 0; i < Limits.REQUEST_OPERATIONS_MAX; i++) {
+            Bytes result = i < 70 ? large : Bytes.utf8("small");
+            answers.add(new Effect.UnsignedReply(0, 77, i, 9, 5_009, Digest.ZERO, Outcome.EXECUTED, result, true));
+        }
+        answers.add(new Effect.UnsignedReply(1, 77, 1, 9, 5_009, Digest.ZERO, Outcome.EXECUTED, large, true));
+        DriverFixture bench = DriverFixture.emitting(DriverFixture.IDLE, new Effect.SendReplies(0, answers));
+        bench.driver.handle(TICK);
+
+        assertThat(bench.sent.stream().mapToInt(sent -> Codec.encode(sent.message()).length).sum())
+                .isLessThan(4 << 20);
+        assertThat(bench.sent.stream().flatMap(sent -> ((Reply) sent.message()).items().stream()))
+                .hasSameSizeAs(answers)
+                .allMatch(item -> item.result().isEmpty() == (item.index() >= 15 && item.index() < 70));
+    }
+
+    @Test
     void keepProofJournalsTheCertificateWithoutTruncating() {
         CheckpointCertificate stable = new CheckpointCertificate(128, Digest.ZERO, List.of());
         DriverFixture bench = DriverFixture.emitting(DriverFixture.IDLE, new Effect.PersistStableProof(stable));

@@ -430,7 +430,7 @@ public final class Replica implements Core {
         } else if (state.clientTable.isSessionExpired(request.statement())) {
             agreement.rejectRequest(message.from(), request.statement(), Refusal.Reason.SESSION_EXPIRED, out);
         } else if (state.clientTable.isSettled(request.statement())) {
-            replies.resendCachedReplies(request.statement(), out);
+            replies.resendCachedReplies(message.from(), request.statement(), out);
         } else if (message.from().isClient()
                 && state.registry.isLedgerBudgetExhausted(message.from().index(), state.nextBatchMillis())) {
             // The client's organization has used up its ledger budget, so execution would skip this request. Refuse it

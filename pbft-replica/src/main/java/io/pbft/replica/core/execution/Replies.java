@@ -27,11 +27,11 @@ public final class Replies {
     public static final int SIGNING_COST_BYTES = 16 << 10;
 
     /** Every replica sends a result of up to this size in full, because a digest would save little. */
-    private static final int SMALL_RESULT_BYTES = 2 * Digest.SIZE;
+    public static final int SMALL_RESULT_BYTES = 2 * Digest.SIZE;
 
     private final ReplicaState state;
     private long resendCountTick;
-    private final TreeMap<Integer, Integer> resendsByClient = new TreeMap<>();
+    private final TreeMap<Integer, Integer> resendsByRequester = new TreeMap<>();
     private final ResponseQuota quota;
 
     public Replies(ReplicaState state) {
@@ -48,14 +48,18 @@ public final class Replies {
     /**
      * Resends the cached replies for {@code request} (TOCS'02, section 4.2). This is rate-limited per client, because
      * each reply costs a signature, whereas replaying an old request costs the sender nothing.
+     *
+     * <p>A request that a peer has forwarded counts against that peer's quota, and brings no large results. A faulty peer
+     * could otherwise replay it to use up the quota that the client needs for its fetches.
      */
-    public void resendCachedReplies(Request request, Effects out) {
+    public void resendCachedReplies(NodeId from, Request request, Effects out) {
+        int requester = from.isClient() ? request.client() : ~from.index();
         if (resendCountTick != state.currentTick()) {
             resendCountTick = state.currentTick();
-            resendsByClient.clear();
+            resendsByRequester.clear();
         }
-        if (resendsByClient.merge(request.client(), 1, Integer::sum) > RESENDS_PER_TICK
-                || !quota.hasCapacity(request.client())) {
+        if (resendsByRequester.merge(requester, 1, Integer::sum) > RESENDS_PER_TICK
+                || !quota.hasCapacity(requester)) {
             state.countIgnored(IgnoreReason.REQUEST_RETRANSMISSION_RATE_LIMITED);
             return;
         }
@@ -70,11 +74,11 @@ public final class Replies {
                     ? state.clientTable.probeReply(request, state.lastExecuted())
                     : state.clientTable.cachedReply(request.client(), request.epoch(), number);
             if (reply != null) {
-                boolean full = sendsFullResult(request, reply);
+                boolean full = from.isClient() ? sendsFullResult(request, reply) : reply.result().size() <= SMALL_RESULT_BYTES;
                 replies.add(buildReply(request.client(), request.epoch(), number, reply, full));
                 // The result is hashed again even if only its digest is sent.
                 quota.charge(
-                        request.client(), REPLY_OVERHEAD_BYTES + reply.result().size());
+                        requester, REPLY_OVERHEAD_BYTES + reply.result().size());
             }
         }
         if (!replies.isEmpty()) {
