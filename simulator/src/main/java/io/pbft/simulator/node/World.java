@@ -228,6 +228,11 @@ public final class World {
         return Bytes.wrap(secret);
     }
 
+    /** Returns the initial private key of a client that builds its own signer, as the client library does. */
+    public Bytes clientPrivateKey(int client) {
+        return deriveSecret(SplitMix64.mix(2, client));
+    }
+
     /** Hands out the sealer of {@code node}. Only that node may call this, and only once. */
     public Sealer takeSealer(NodeId node) {
         return takeKey(node).sealer();

@@ -3,6 +3,7 @@ package io.pbft.simulator.planted;
 import io.pbft.protocol.membership.FeatureLevel;
 import io.pbft.simulator.BatchBudgetScenario;
 import io.pbft.simulator.CharterScenario;
+import io.pbft.simulator.ClientLoadScenario;
 import io.pbft.simulator.ConfirmationDelay;
 import io.pbft.simulator.JarChangeScenario;
 import io.pbft.simulator.LedgerBudgetScenario;
@@ -50,6 +51,7 @@ public final class BugSearch implements LongFunction<String> {
     private final boolean pause;
     private final boolean hold;
     private final boolean rejoin;
+    private final boolean clientLoad;
     private final AttackPlan attack;
     private final int attackSeconds;
     private final Pattern aim;
@@ -65,7 +67,7 @@ public final class BugSearch implements LongFunction<String> {
      *     {@code repair} selects {@link RepairScenario}, {@code outcomes} selects {@link OutcomeScenario},
      *     {@code exclusion} selects {@link ConfirmationDelay}, {@code jar-change} selects {@link JarChangeScenario},
      *     {@code pause} selects {@link PauseScenario}, {@code hold} selects {@link HeldTimerScenario},
-     *     {@code rejoin} selects {@link RejoinScenario}, and
+     *     {@code rejoin} selects {@link RejoinScenario}, {@code client-load} selects {@link ClientLoadScenario}, and
      *     {@code attack} runs the {@link AttackPlan} after it, for the seconds after that or ten minutes
      * @param aim a regular expression; runs whose command line does not match it are skipped
      */
@@ -85,6 +87,7 @@ public final class BugSearch implements LongFunction<String> {
         pause = words.remove("pause");
         hold = words.remove("hold");
         rejoin = words.remove("rejoin");
+        clientLoad = words.remove("client-load");
         if ((rollout || timers) && !words.contains("--organizations")) {
             // A campaign does not vary the level of a user's service either.
             words.addAll(List.of("--feature-level", Integer.toString(FeatureLevel.NEWEST)));
@@ -128,6 +131,9 @@ public final class BugSearch implements LongFunction<String> {
         }
         if (rejoin) {
             return RejoinScenario.firstViolation(seed);
+        }
+        if (clientLoad) {
+            return ClientLoadScenario.firstViolation(seed);
         }
         if (pause) {
             return PauseScenario.firstViolation(seed);

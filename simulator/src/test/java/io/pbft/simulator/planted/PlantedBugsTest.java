@@ -53,6 +53,10 @@ class PlantedBugsTest {
         "immediate-query-with-quorum, linearizability",
         "old-view-change-halts-rejoined, robustness",
         "jar-wait-without-limit, latency",
+        "large-results-displace-replies, calls",
+        "sent-operation-evicted, later",
+        "deadline-frees-capacity, backpressure",
+        "sent-reported-as-not-sent, not-sent",
     })
     @Tag("long")
     void bugsOfOtherKindsAreCaught(String name, String check) {
