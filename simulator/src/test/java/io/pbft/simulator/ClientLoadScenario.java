@@ -36,7 +36,7 @@ import java.util.function.BooleanSupplier;
 /**
  * Runs the client library as an application embeds it, with the default parameters. The application first submits a burst of
  * writes with large results to the healthy cluster. It then keeps writing and reading with short deadlines through two outages,
- * while it watches all writes. {@link ClientCallCheck} checks what the application sees. In every third seed, one replica
+ * with 100 or 1,000 watches open. {@link ClientCallCheck} checks the outcomes of its calls. In every third seed, one replica
  * is Byzantine.
  */
 public final class ClientLoadScenario {
@@ -89,7 +89,7 @@ public final class ClientLoadScenario {
                         seed % 2 == 0 ? BURST_BYTES / largeResultBytes : ClientConfig.OUTSTANDING_MAX,
                         ClientConfig.OUTSTANDING_BYTES_MAX);
         PbftClient client = connections.connect(config);
-        check = new ClientCallCheck(world, client, config.outstandingMax(), seed % 4 == 1 ? 60 : 10);
+        check = new ClientCallCheck(world, client, config.outstandingMax(), seed % 4 == 1 ? 1_000 : 100);
     }
 
     /** Returns the first violation as {@code CHECK: TEXT}, or an empty string if the run passed. */

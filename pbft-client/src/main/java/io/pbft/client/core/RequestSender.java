@@ -185,7 +185,7 @@ final class RequestSender {
     }
 
     /**
-     * Asks only for the replies that are missing (rule: resends make progress). A repeated request would also bring the
+     * Fetches only the replies that are missing (rule: resends make progress). A repeated request would also bring the
      * large results that have already arrived, and these could displace the same replies again. A fetch cannot reveal a
      * rejection or an expired session, so the request itself follows if the fetches achieve nothing.
      */

@@ -141,7 +141,7 @@ public final class ServiceClient<Q, R> {
     private static void requireFits(long size) {
         if (size > Limits.OPERATION_BYTES_MAX) {
             throw new IllegalArgumentException("an operation or bundle may have at most " + Limits.OPERATION_BYTES_MAX
-                    + " bytes, but this one has at least " + size + ". Split it into several calls");
+                    + " bytes, but its encoding has at least " + size + ". Split it into several calls");
         }
     }
 

@@ -29,7 +29,7 @@ public final class ReplySealer {
     static final int REPLY_ITEMS_MAX = 1_024;
 
     /**
-     * The limit on the large results that one client receives under one signature (rule: resends make progress). It leaves
+     * The limit on the large results that a client receives under one signature (rule: resends make progress). It leaves
      * room for the leaves of a whole request in the client's send queue of 4 MiB, which would otherwise drop the same
      * replies after every retransmission. The client receives only the digests of further results, and fetches them.
      */
