@@ -90,9 +90,16 @@ final class OutstandingOperations {
 
     /** Returns the request in flight that contains this number, or null. */
     @Nullable
-    RequestInFlight requestContaining(long number) {
+    private RequestInFlight requestContaining(long number) {
         Map.Entry<Long, RequestInFlight> entry = requests.floorEntry(number);
         return entry == null || number > entry.getValue().request.lastNumber() ? null : entry.getValue();
+    }
+
+    /** Like {@link #requestContaining}, but also finds a closed request while the result of this number is being fetched. */
+    @Nullable
+    RequestInFlight requestOf(long number) {
+        PendingOperation operation = operations.get(number);
+        return operation == null ? requestContaining(number) : operation.parentRequest;
     }
 
     /** Returns the number of operations in flight that have no agreed outcome. */

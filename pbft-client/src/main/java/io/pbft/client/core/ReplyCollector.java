@@ -157,7 +157,7 @@ final class ReplyCollector {
             session.onRefusal(from, refusal, out);
             return;
         }
-        RequestInFlight inFlight = isProbe ? session.probeRequest() : outstanding.requestContaining(refusal.number());
+        RequestInFlight inFlight = isProbe ? session.probeRequest() : outstanding.requestOf(refusal.number());
         if (inFlight == null) {
             onIgnored.accept(outstanding.ignoreReason(refusal.number()));
             return;
@@ -165,7 +165,7 @@ final class ReplyCollector {
         switch (refusal.reason()) {
             case OVERLOADED -> {
                 inFlight.overloadedReplicaBits |= 1 << from;
-                if (Integer.bitCount(inFlight.overloadedReplicaBits)
+                if (inFlight.unagreedCount > 0 && Integer.bitCount(inFlight.overloadedReplicaBits)
                         == replicas.quorum().weak()) {
                     sender.backOff(inFlight, tick);
                     isDeferred = true;

@@ -187,7 +187,7 @@ final class RequestSender {
     /**
      * Fetches only the replies that are missing (rule: resends make progress). A repeated request would also bring the
      * large results that have already arrived, and these could displace the same replies again. A fetch cannot reveal a
-     * rejection or an expired session, so the request itself follows if the fetches achieve nothing.
+     * rejection, so the request itself follows if the fetches achieve nothing.
      */
     private void fetchMissingReplies(Request request, Effects out) {
         for (int replica : replicas.connectedIds()) {

@@ -9,6 +9,7 @@ import io.pbft.crypto.Bytes;
 import io.pbft.protocol.Outcome;
 import io.pbft.protocol.ReplyLeaf;
 import io.pbft.protocol.membership.Members;
+import io.pbft.protocol.message.client.Refusal;
 import io.pbft.protocol.message.client.ReplyFetch;
 import io.pbft.protocol.message.client.Request;
 import java.util.ArrayList;
@@ -106,6 +107,19 @@ class ResultFetchesTest extends ClientCoreFixture {
                 .as("the fetches achieved nothing")
                 .containsExactly(new Effect.SendRequest(List.of(0, 1), request));
         assertThat(ticks(2 * config.retransmitTicks())).containsExactly(fetch(0, 1), fetch(1, 1));
+    }
+
+    @Test
+    void callEndsIfItsSessionIsEvictedBeforeTheResultIsFetched() {
+        Request request = requestWithReplier(1);
+        receive(0, cluster.reply(0, 0, request, 7, TestCluster::reverse, false));
+        receive(3, cluster.reply(3, 0, request, 7, TestCluster::reverse, false));
+        Refusal refusal = new Refusal(EPOCH, request.firstNumber(), Refusal.Reason.SESSION_EXPIRED);
+
+        assertThat(receive(3, refusal)).as("one replica may be faulty").isEmpty();
+        assertThat(receive(0, refusal))
+                .startsWith(new Effect.FailCall(2, CallFailure.SESSION_LOST))
+                .anyMatch(Effect.RequestNewSession.class::isInstance);
     }
 
     private void deliverLargeResult(Request request, int index, int... replicas) {

@@ -18,6 +18,7 @@ import io.pbft.protocol.message.Signed;
 import io.pbft.protocol.message.Status;
 import io.pbft.protocol.message.ViewChange;
 import io.pbft.protocol.message.client.ReadRequest;
+import io.pbft.protocol.message.client.Refusal;
 import io.pbft.protocol.message.client.ReplyFetch;
 import io.pbft.protocol.message.client.Request;
 import io.pbft.replica.core.execution.Replies;
@@ -397,6 +398,23 @@ class BoundsTest {
         }
         assertThat(world.node(1).effects(Effect.SendReplies.class).size() - before)
                 .isBetween(100, (int) (ResponseQuota.BURST_BYTES / Replies.SIGNING_COST_BYTES));
+    }
+
+    @Test
+    void fetchIsRefusedOnlyIfItsSessionWasEvicted() {
+        CoreHarness single = new CoreHarness(4, ProtocolParameters.builder().sessionsPerClient(1).build());
+        for (long epoch = CoreHarness.EPOCH; epoch <= CoreHarness.EPOCH + 1; epoch++) {
+            single.step(1, fetched(single, 2));
+            Request request = new Request(0, epoch, 1, 1, -1, List.of(Bytes.utf8("a")));
+            single.inFlight.add(new CoreHarness.Envelope(NodeId.client(0), 0, single.request(request)));
+            single.deliver();
+        }
+        single.step(1, fetched(single, 1));
+
+        assertThat(single.node(1).effects(Effect.Send.class))
+                .filteredOn(send -> send.message() instanceof Refusal)
+                .containsExactly(new Effect.Send(
+                        NodeId.client(0), new Refusal(CoreHarness.EPOCH, 1, Refusal.Reason.SESSION_EXPIRED)));
     }
 
     @Test

@@ -2,6 +2,7 @@ package io.pbft.replica.core.execution;
 
 import io.pbft.crypto.Digest;
 import io.pbft.protocol.NodeId;
+import io.pbft.protocol.message.client.Refusal;
 import io.pbft.protocol.message.client.Request;
 import io.pbft.replica.core.Effect;
 import io.pbft.replica.core.Effects;
@@ -91,6 +92,10 @@ public final class Replies {
         ClientTable.CachedReply reply = state.clientTable.cachedReply(client.index(), epoch, number);
         if (reply == null) {
             state.countIgnored(IgnoreReason.REPLY_FETCH_NOT_CACHED);
+            if (state.clientTable.isSessionExpired(client.index(), epoch)) {
+                // The client no longer retransmits the request, so it would not learn otherwise that the result is lost.
+                out.add(new Effect.Send(client, new Refusal(epoch, number, Refusal.Reason.SESSION_EXPIRED)));
+            }
             return;
         }
         if (!quota.hasCapacity(client.index())) {

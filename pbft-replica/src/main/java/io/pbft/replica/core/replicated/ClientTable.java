@@ -234,10 +234,12 @@ public final class ClientTable {
 
     /** Returns whether the request's session has expired permanently. */
     public boolean isSessionExpired(Request request) {
-        ClientSessions sessions = clients.get(request.client());
-        return sessions != null
-                && request.epoch() <= sessions.epochFloor
-                && !sessions.byEpoch.containsKey(request.epoch());
+        return isSessionExpired(request.client(), request.epoch());
+    }
+
+    public boolean isSessionExpired(int client, long epoch) {
+        ClientSessions sessions = clients.get(client);
+        return sessions != null && epoch <= sessions.epochFloor && !sessions.byEpoch.containsKey(epoch);
     }
 
     /**
