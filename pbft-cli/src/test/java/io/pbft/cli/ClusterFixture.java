@@ -2,6 +2,12 @@ package io.pbft.cli;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.pbft.crypto.Digest;
+import io.pbft.protocol.membership.ClusterIds;
+import io.pbft.replica.server.ReplicaFolder;
+import io.pbft.crypto.Ed25519;
+import java.io.IOException;
+import java.nio.file.Files;
 import io.pbft.cli.cluster.ClusterDirectory;
 import io.pbft.protocol.ClusterConfig;
 import io.pbft.replica.server.net.FreePorts;
@@ -28,6 +34,16 @@ public final class ClusterFixture {
     public static ClusterConfig create(Path dir, int clients) {
         return new ClusterDirectory(dir)
                 .create(new ClusterDirectory.Layout("127.0.0.1", FreePorts.reserveOn("127.0.0.1", 4), clients));
+    }
+
+    /** Gives a new cluster of four replicas the ID of an earlier release, which selects its first feature level. */
+    public static void lowerGeneration(Path dir, int generation) throws IOException {
+        Path file = dir.resolve("cluster.json");
+        Digest id = ClusterConfig.read(file, new Ed25519()).clusterId();
+        Files.writeString(file, Files.readString(file).replace(id.toHex(), ClusterIds.withGeneration(id, generation).toHex()));
+        for (int replica = 0; replica < 4; replica++) {
+            ReplicaFolder.of(dir, replica).keepFirstCluster(ClusterConfig.read(file, new Ed25519()));
+        }
     }
 
     /** Starts {@code pbft up} and waits until its replicas are serving. */

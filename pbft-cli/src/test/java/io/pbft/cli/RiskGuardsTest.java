@@ -164,7 +164,7 @@ class RiskGuardsTest {
 
     private Set<BuiltInService> disabledServices() {
         ClusterConfig cluster = new ClusterDirectory(temp.resolve("cluster")).readNewestConfig();
-        return ClusterIds.disabledServices(cluster.clusterId());
+        return ClusterIds.initialServices(cluster.clusterId()).disabled();
     }
 
     @Test

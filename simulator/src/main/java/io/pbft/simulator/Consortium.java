@@ -1,5 +1,6 @@
 package io.pbft.simulator;
 
+import io.pbft.protocol.membership.InitialServices;
 import io.pbft.crypto.Bytes;
 import io.pbft.crypto.PublicKey;
 import io.pbft.crypto.SignatureScheme;
@@ -36,7 +37,8 @@ public final class Consortium {
             List<String> names,
             List<Descriptor.Replica> replicas,
             ProtocolParameters parameters,
-            List<JarVersion> jars) {
+            List<JarVersion> jars,
+            InitialServices services) {
         // A genesis numbers the replicas in the order of their owners' names.
         List<String> sorted = names.stream().sorted().toList();
         List<Descriptor> founders = new ArrayList<>();
@@ -45,7 +47,7 @@ public final class Consortium {
                     replicas.subList(i * replicas.size() / sorted.size(), (i + 1) * replicas.size() / sorted.size());
             founders.add(new Descriptor(sorted.get(i), newKey(), newKey(), owned));
         }
-        return Genesis.build(founders, 2 * names.size() / 3 + 1, parameters, jars);
+        return Genesis.build(founders, 2 * names.size() / 3 + 1, parameters, jars, services);
     }
 
     public PublicKey newKey() {

@@ -4,6 +4,8 @@ import static io.pbft.simulator.OutcomeCheck.require;
 import static io.pbft.simulator.RepairCluster.CORRECT;
 import static io.pbft.simulator.RepairCluster.SERVICE;
 
+import io.pbft.protocol.membership.Feature;
+import io.pbft.protocol.membership.OutcomeConfirmation;
 import io.pbft.checkpoint.State;
 import io.pbft.checkpoint.StateView;
 import io.pbft.crypto.Bytes;
@@ -24,16 +26,24 @@ import java.util.stream.LongStream;
 /**
  * Replaces a jar without confirmation while replicas restart. In odd seeds, that jar has diverged unnoticed. No correct
  * replica may then run the new jar, and each must sign a state with all acknowledged writes, which a repair can keep.
+ * Half of the seeds turn on the confirmation of all batches instead, for which the same must hold.
  */
 public final class JarChangeScenario {
+    private static final int LAST_LEVEL_WITH_OPT_OUT = 6;
+
     private final Random random;
     private final RepairCluster cluster;
+    private final int featureLevel;
+    private final boolean confirmsAll;
     private boolean hasMigrated;
     private long writtenSeq;
 
     JarChangeScenario(long seed, int featureLevel) {
         random = new Random(SplitMix64.mix(seed, 2));
-        cluster = new RepairCluster("--disk-latency 1ms..20ms --seed " + seed, featureLevel, Provider::new);
+        this.featureLevel = featureLevel;
+        confirmsAll = seed % 4 >= 2;
+        int first = Math.min(featureLevel, LAST_LEVEL_WITH_OPT_OUT);
+        cluster = new RepairCluster("--disk-latency 1ms..20ms --seed " + seed, first, Provider::new);
     }
 
     /** Returns the first violation as {@code CHECK: TEXT}, or an empty string if the run passed. */
@@ -63,7 +73,7 @@ public final class JarChangeScenario {
             require(!hasMigrated, "a replica changes a jar in a state that no quorum shares");
         } else {
             long seq = cluster.await(session).seq();
-            require(hasMigrated && isStableUpTo(seq - 1), "a jar changes without a stable checkpoint");
+            require((hasMigrated || confirmsAll) && isStableUpTo(seq - 1), "a jar changes without a stable checkpoint");
             for (int left = cluster.genesis.parameters().window(); left > 0; left--) {
                 write("");
             }
@@ -81,11 +91,23 @@ public final class JarChangeScenario {
     private long proposeAfterWrites(boolean withDivergence) {
         cluster.start(0);
         cluster.enact(upgradeTo(2).withoutConfirmation());
+        if (featureLevel > LAST_LEVEL_WITH_OPT_OUT) {
+            cluster.enact(new Action.ActivateService(FeatureLevel.SERVICE, LAST_LEVEL_WITH_OPT_OUT, featureLevel));
+            resubmitOutdatedChange();
+        }
         for (int left = random.nextInt(12); left > 0; left--) {
             write("");
         }
         write(withDivergence ? "differ" : "");
-        return cluster.propose(upgradeTo(3));
+        return cluster.propose(confirmsAll ? OutcomeConfirmation.ACTIVATION : upgradeTo(3));
+    }
+
+    private void resubmitOutdatedChange() {
+        long before = cluster.await(cluster.propose(upgradeTo(2))).seq() - 1;
+        require(
+                before % cluster.genesis.parameters().checkpointInterval() == 0
+                        || CORRECT.stream().allMatch(id -> cluster.signed(id, before).isEmpty()),
+                "an outdated change of a jar forces a checkpoint");
     }
 
     private boolean isStableUpTo(long seq) {

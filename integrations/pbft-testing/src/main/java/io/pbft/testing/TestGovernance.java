@@ -1,5 +1,8 @@
 package io.pbft.testing;
 
+import java.util.Set;
+import io.pbft.protocol.BuiltInService;
+import io.pbft.protocol.membership.InitialServices;
 import io.pbft.client.ClientConfig;
 import io.pbft.client.admin.AdminClient;
 import io.pbft.client.admin.ProposalResult;
@@ -40,7 +43,7 @@ final class TestGovernance {
         List<Descriptor.Replica> replicas = administered.replicas().stream()
                 .map(replica -> new Descriptor.Replica(replica.host(), replica.port(), replica.publicKey()))
                 .toList();
-        config = consortium.found(founders, replicas, administered.parameters(), jars);
+        config = consortium.found(founders, replicas, administered.parameters(), jars, new InitialServices(Set.of(BuiltInService.GUEST), true));
         config.write(directory.resolve("cluster.json"));
         administered
                 .replicas()

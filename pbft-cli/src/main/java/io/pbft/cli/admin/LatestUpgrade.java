@@ -1,5 +1,9 @@
 package io.pbft.cli.admin;
 
+import io.pbft.replica.server.status.HealthReport;
+import java.util.function.Predicate;
+import java.util.Map;
+import io.pbft.protocol.membership.OutcomeConfirmation;
 import com.fasterxml.jackson.databind.node.ArrayNode;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import io.pbft.cli.governance.ProposeOptions;
@@ -61,6 +65,14 @@ final class LatestUpgrade {
                 FeatureLevel.NEWEST,
                 "Activates the features that docs/reference/older-releases.md lists for each level. A pinned jar keeps"
                         + " its level until you activate its next version.");
+        if (countReports(report -> report.status().services().hasEmbedded()) >= cluster.quorum().weak()) {
+            addVersion(
+                    OutcomeConfirmation.SERVICE,
+                    OutcomeConfirmation.JARS_ONLY,
+                    OutcomeConfirmation.ALL_BATCHES,
+                    "Confirms the outcomes of embedded services and unpinned jars. This adds one message delay to all"
+                            + " operations.");
+        }
         if (!Feature.LAYER_CHECKS.isInitialIn(cluster.clusterId())) {
             addVersion(
                     LayerChecks.SERVICE,
@@ -82,16 +94,18 @@ final class LatestUpgrade {
 
     /** An embedded replica chooses its services, and may use a built-in name for its own. Only all three names count. */
     private void addBuiltIn(String service, int lowest, int latest, String effect) {
-        long hosts = replicas.stream()
-                .map(ProbeResult::report)
-                .filter(Objects::nonNull)
-                .map(report -> report.versions().services())
-                .filter(services -> services.keySet().containsAll(List.of("etcd", "guest", "zookeeper")))
-                .filter(services -> services.getOrDefault(service, List.of()).contains(latest))
-                .count();
+        long hosts = countReports(report -> {
+            Map<String, List<Integer>> services = report.versions().services();
+            return services.keySet().containsAll(List.of("etcd", "guest", "zookeeper"))
+                    && services.getOrDefault(service, List.of()).contains(latest);
+        });
         if (hosts >= cluster.quorum().weak()) {
             addVersion(service, lowest, latest, effect);
         }
+    }
+
+    private long countReports(Predicate<HealthReport> condition) {
+        return replicas.stream().map(ProbeResult::report).filter(Objects::nonNull).filter(condition).count();
     }
 
     private void addVersion(String service, int lowest, int latest, String effect) {

@@ -96,7 +96,7 @@ abstract class ServiceJarCommand implements Callable<Integer> {
                 names = "--no-confirm-outcomes",
                 description = "Reply before a quorum has confirmed each outcome of this version, which saves one"
                         + " message delay. If the jar is not deterministic, acknowledged writes can be lost."
-                        + " Needs feature level 5.")
+                        + " Only at feature levels 5 and 6.")
         private boolean unconfirmed;
 
         @Option(

@@ -92,7 +92,8 @@ public final class ClusterRestorer implements AutoCloseable {
             copiedEntries.put(entry.key(), Optional.of(entry.value()));
         } else if (entry.key().equals(StoredSettings.KEY)) {
             // A restore may rewrite entries of a service, so the new cluster measures its state again.
-            settings = StoredSettings.decode(entry.value()).withoutSize();
+            // The new ID repeats the old cluster's initial services.
+            settings = StoredSettings.decode(entry.value()).inherit(cluster.clusterId(), cluster.clusterId());
         }
     }
 

@@ -1,5 +1,6 @@
 package io.pbft.cli.backup;
 
+import io.pbft.protocol.membership.InitialServices;
 import io.pbft.checkpoint.tree.StateEntry;
 import io.pbft.cli.cluster.ClusterDirOption;
 import io.pbft.cli.cluster.ClusterDirectory;
@@ -78,7 +79,7 @@ public final class ImportZookeeperCommand implements Callable<Integer> {
             throw CliException.usage("Cannot import " + source + ", because it does not exist.");
         }
         ClusterDirectory directory = dir.clusterDirectory();
-        ClusterDirectory.Layout planned = layoutOptions.layout().withDisabledServices(Set.of(BuiltInService.GUEST));
+        ClusterDirectory.Layout planned = layoutOptions.layout().withServices(new InitialServices(Set.of(BuiltInService.GUEST), false));
         risks.confirm(RiskOptions.wildcardRisks(planned.replicaAddresses()));
         // Read and validate everything first, so that bad input leaves nothing behind.
         ImportedTree tree = readTree();

@@ -126,7 +126,7 @@ public final class RestoreCommand implements Callable<Integer> {
                 RestoreResult[] restored = new RestoreResult[1];
                 ClusterConfig cluster = clusterDir.create(
                         clients.addTo(planned, source)
-                                .withDisabledServices(ClusterIds.disabledServices(source.clusterId())),
+                                .withServices(ClusterIds.initialServices(source.clusterId())),
                         created -> restored[0] = restore(copy, clusterDir, created, known));
                 print(clusterDir, cluster, restored[0]);
                 if (source.charter().exists()) {

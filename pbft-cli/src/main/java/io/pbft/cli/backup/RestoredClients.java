@@ -72,7 +72,7 @@ final class RestoredClients {
 
     Layout addTo(Layout planned, ClusterConfig source) {
         int count = Math.max(planned.clientCount(), oldCount(source));
-        return new Layout(planned.replicaAddresses(), count, planned.disabledServices(), planned.ledger());
+        return new Layout(planned.replicaAddresses(), count, planned.services(), planned.ledger());
     }
 
     /** Passes the system entries of the kept clients, with their keys in the new cluster, to {@code sink}. */

@@ -1,5 +1,9 @@
 package io.pbft.cli.backup;
 
+import io.pbft.zookeeper.tree.TreeRequest;
+import io.pbft.zookeeper.tree.internal.RestoredTree;
+import io.pbft.replica.service.Services;
+import io.pbft.protocol.membership.Feature;
 import io.pbft.checkpoint.StateView;
 import io.pbft.checkpoint.io.Directories;
 import io.pbft.cli.support.InputFile;
@@ -172,10 +176,13 @@ public record SuccessorState(
                 predecessor.apply(Digest.ZERO, plan.summarize(List.of())).base().seq();
         Digest root = ReplayBackup.write(sink -> replay.run(checkpoint, work, sink), work, seq, (state, system) -> {
             system.forEach((key, value) -> old.add(new StateView.Entry(key, value.orElseThrow())));
-            inheritance[0] = new Inheritance(header.cluster(), old, EraConfig.of(genesis));
+            inheritance[0] = new Inheritance(header.cluster(), old, EraConfig.of(genesis), genesis.clusterId());
             system.clear();
             system.putAll(inheritance[0].entries());
             EtcdRestoreMigration.apply(state, true, millis);
+            if (Feature.SUCCESSOR_ZXIDS.isInitialIn(genesis.clusterId())) {
+                Services.migration(TreeRequest.SERVICE, tree -> RestoredTree.advance(tree, millis)).accept(state);
+            }
         });
         RecoveredBatches recovered = replay.result();
         if (named.isPresent()

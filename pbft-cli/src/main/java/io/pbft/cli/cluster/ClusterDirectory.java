@@ -1,5 +1,6 @@
 package io.pbft.cli.cluster;
 
+import io.pbft.protocol.membership.InitialServices;
 import io.pbft.client.ClientConfig;
 import io.pbft.crypto.Bytes;
 import io.pbft.crypto.Ed25519;
@@ -45,30 +46,30 @@ public record ClusterDirectory(Path path) {
     private static final Logger LOG = LoggerFactory.getLogger(ClusterDirectory.class);
     private static final int PORT_MAX = 65_535;
 
-    /** The replica addresses, client count and disabled services of a new cluster, and whether it has a ledger. */
+    /** The replica addresses, client count and services of a new cluster, and whether it has a ledger. */
     public record Layout(
             List<InetSocketAddress> replicaAddresses,
             int clientCount,
-            Set<BuiltInService> disabledServices,
+            InitialServices services,
             boolean ledger) {
         public Layout {
             replicaAddresses = List.copyOf(replicaAddresses);
         }
 
         public Layout(List<InetSocketAddress> replicaAddresses, int clientCount) {
-            this(replicaAddresses, clientCount, Set.of(), false);
+            this(replicaAddresses, clientCount, InitialServices.ALL, false);
         }
 
-        public Layout withDisabledServices(Set<BuiltInService> services) {
-            return new Layout(replicaAddresses, clientCount, services, ledger);
+        public Layout withServices(InitialServices chosen) {
+            return new Layout(replicaAddresses, clientCount, chosen, ledger);
         }
 
         Layout withAddresses(List<InetSocketAddress> addresses) {
-            return new Layout(addresses, clientCount, disabledServices, ledger);
+            return new Layout(addresses, clientCount, services, ledger);
         }
 
         public Layout withLedger(boolean enabled) {
-            return new Layout(replicaAddresses, clientCount, disabledServices, enabled);
+            return new Layout(replicaAddresses, clientCount, services, enabled);
         }
 
         /** Places all replicas on one host. */
@@ -275,7 +276,7 @@ public record ClusterDirectory(Path path) {
             Administrators administrators =
                     new Administrators(1, List.of(createKeyDirectory(adminDirectory(0), random)));
             ClusterConfig config = new ClusterConfig(
-                    ClusterIds.create(random, plan.disabledServices()),
+                    ClusterIds.create(random, plan.services()),
                     replicas,
                     clients,
                     ProtocolParameters.NEW_CLUSTER.toBuilder()

@@ -67,10 +67,11 @@ public final class InitCommand implements Callable<Integer> {
             names = "--services",
             paramLabel = "NAME",
             split = ",",
-            defaultValue = "kv,zookeeper,etcd",
-            description = "The built-in services to enable (${DEFAULT-VALUE}). The key-value service is always enabled."
+            defaultValue = "kv,zookeeper,etcd,embedded",
+            description = "The services to enable (${DEFAULT-VALUE}). The key-value service is always enabled."
+                    + ServiceNames.EMBEDDED_HELP
                     + " With the experimental service guest, client 0 can run programs on every replica."
-                    + " 'pbft service' changes the choice later.")
+                    + " 'pbft service' enables and disables built-in services later.")
     private List<String> services;
 
     @Mixin
@@ -86,7 +87,7 @@ public final class InitCommand implements Callable<Integer> {
     public Integer call() {
         ClusterDirectory directory = dir.clusterDirectory();
         ClusterDirectory.Layout planned =
-                layoutOptions.layout().withDisabledServices(ServiceNames.allExcept("--services", services));
+                layoutOptions.layout().withServices(ServiceNames.initial(services));
         Optional<Deployment> deployment = containers.deployment();
         int replicas = planned.replicaAddresses().size();
         requireOneKeyPerReplica(replicas);

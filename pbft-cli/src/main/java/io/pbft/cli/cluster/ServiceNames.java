@@ -1,5 +1,6 @@
 package io.pbft.cli.cluster;
 
+import io.pbft.protocol.membership.InitialServices;
 import io.pbft.protocol.BuiltInService;
 import io.pbft.support.CliException;
 import java.util.Arrays;
@@ -9,6 +10,9 @@ import java.util.Set;
 
 /** Parses the names of built-in services on the command line. */
 public final class ServiceNames {
+    public static final String EMBEDDED_HELP = " Add embedded if replicas run an embedded service or an unpinned jar."
+            + " They then confirm the outcome of every batch, which adds latency.";
+
     private static final String KEY_VALUE = "kv";
 
     private ServiceNames() {}
@@ -25,10 +29,12 @@ public final class ServiceNames {
                         + "\". The services are kv, zookeeper, etcd and guest"));
     }
 
-    /** Returns the services that are missing from a list of names. */
-    static Set<BuiltInService> allExcept(String option, List<String> names) {
-        Set<BuiltInService> others = EnumSet.allOf(BuiltInService.class);
-        names.stream().filter(name -> !name.equals(KEY_VALUE)).forEach(name -> others.remove(parse(option, name)));
-        return others;
+    /** Parses the value of {@code --services}. */
+    public static InitialServices initial(List<String> names) {
+        Set<BuiltInService> disabled = EnumSet.allOf(BuiltInService.class);
+        names.stream()
+                .filter(name -> !name.equals(KEY_VALUE) && !name.equals(InitialServices.EMBEDDED_NAME))
+                .forEach(name -> disabled.remove(parse("--services", name)));
+        return new InitialServices(disabled, names.contains(InitialServices.EMBEDDED_NAME));
     }
 }

@@ -1,5 +1,7 @@
 package io.pbft.cli.governance;
 
+import io.pbft.protocol.BuiltInService;
+import io.pbft.cli.cluster.ServiceNames;
 import io.pbft.audit.determinism.JarScan;
 import io.pbft.cli.backup.JournalOptions;
 import io.pbft.cli.backup.SuccessorState;
@@ -81,6 +83,14 @@ public final class GenesisCommand extends CommandGroup {
                 description = "A pinned jar that is active from the start. Repeatable.")
         private List<String> jars = List.of();
 
+        @Option(
+                names = "--services",
+                paramLabel = "NAME",
+                split = ",",
+                description = "The services to enable: kv (the default, and always enabled), zookeeper or etcd."
+                        + ServiceNames.EMBEDDED_HELP)
+        private List<String> services = List.of();
+
         @Parameters(
                 arity = "1..*",
                 paramLabel = "DESCRIPTOR",
@@ -112,6 +122,13 @@ public final class GenesisCommand extends CommandGroup {
             if (successor.isPresent() && !jars.isEmpty()) {
                 throw CliException.usage("--service: a successor keeps the jars of its backup. Propose changes later");
             }
+            if (successor.isPresent() && !services.isEmpty()) {
+                throw CliException.usage("--services: a successor keeps the services of its backup. Propose changes later");
+            }
+            if (services.contains(BuiltInService.GUEST.serviceName())) {
+                throw CliException.usage("--services: a genesis cannot enable guests, because the organization that registers"
+                        + " client 0 would manage all of them. Propose 'pbft service enable guest' once that client exists");
+            }
             ReviewText review;
             ClusterConfig genesis;
             try {
@@ -124,7 +141,8 @@ public final class GenesisCommand extends CommandGroup {
                         jars.stream()
                                 .map(jar ->
                                         ServiceFiles.readPinned(Path.of(jar)).version())
-                                .toList());
+                                .toList(),
+                        ServiceNames.initial(services));
                 if (successor.isPresent()) {
                     SuccessorState state = successor.derive(genesis);
                     ProtocolParameters inherited =

@@ -1,5 +1,6 @@
 package io.pbft.cli.governance;
 
+import io.pbft.protocol.membership.OutcomeConfirmation;
 import com.fasterxml.jackson.databind.JsonNode;
 import io.pbft.cli.service.JarRisks;
 import io.pbft.cli.service.WorkLimitOptions;
@@ -326,7 +327,9 @@ final class ProposalReview {
         text.note("An activation cannot be undone. A replica that lacks the version halts.");
         WorkLimitOptions.noteOnActivation(activate.service(), activate.fromVersion(), activate.toVersion())
                 .ifPresent(text::note);
-        if (!activate.service().equals(FeatureLevel.SERVICE)) {
+        if (activate.equals(OutcomeConfirmation.ACTIVATION)) {
+            text.note("Replicas will confirm the outcome of every batch, which adds latency. This needs feature level 7.");
+        } else if (!activate.service().equals(FeatureLevel.SERVICE)) {
             text.note("Unless the service is built in, this proposal does not name its code. A pinned jar would.");
         } else if (activate.toVersion() > FeatureLevel.NEWEST) {
             text.risk("This release supports feature levels only up to " + FeatureLevel.NEWEST

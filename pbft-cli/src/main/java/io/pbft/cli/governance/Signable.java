@@ -1,5 +1,6 @@
 package io.pbft.cli.governance;
 
+import io.pbft.protocol.membership.ClusterIds;
 import com.fasterxml.jackson.databind.JsonNode;
 import io.pbft.cli.support.RiskOptions;
 import io.pbft.crypto.Bytes;
@@ -125,6 +126,9 @@ record Signable(
                 text.line("Parameter " + ParameterValues.names().get(i) + " is " + values[i]
                         + " instead of the default " + defaults[i]);
             }
+        }
+        if (genesis.era().predecessor().isEmpty()) {
+            text.line("Run the services " + ClusterIds.initialServices(genesis.clusterId()).toOption());
         }
         for (JarVersion jar : genesis.era().genesisJars()) {
             text.line("Start with " + jar.describe());

@@ -52,6 +52,7 @@ record LocalFounding(LocalConsortium consortium, CommandRunner commands) {
         List<String> build = new ArrayList<>(List.of(
                 "--accept-risks",
                 "--threshold=" + (names.size() / 2 + 1),
+                "--services=" + layout.services().toOption(),
                 "--parameter=ledger=" + (layout.ledger() ? 1 : 0)));
         for (Path jar : jars) {
             // The digest in the name keeps a later build with the same file name from replacing this jar.

@@ -1,5 +1,6 @@
 package io.pbft.cli.service;
 
+import io.pbft.protocol.membership.Feature;
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import io.pbft.client.admin.internal.DataRisks;
@@ -53,7 +54,7 @@ public final class JarRisks {
                     + before.path("minSteps").asInt() + ".");
         }
         boolean wasOptedOut = before.path("optedOut").asBoolean();
-        if (wasOptedOut && change.confirmsOutcomes()) {
+        if (wasOptedOut && change.confirmsOutcomes() && !Feature.CONFIRMED_SERVICES.isActiveAt(featureLevel(config))) {
             risks.add("The activation turns the confirmation of outcomes back on, which delays every reply."
                     + " To keep it off, pass --no-confirm-outcomes.");
         }

@@ -61,6 +61,10 @@ public final class ServiceOptions {
         return new JarServices(all, builds, jarChangeAllowed);
     }
 
+    public boolean hasUnpinnedJar() {
+        return !ServiceFiles.of(jarFiles).releasesJars().isEmpty();
+    }
+
     /** @throws CliException if a jar cannot be loaded */
     public void requireLoadable() {
         load(Services.of(new KvStateMachine()));

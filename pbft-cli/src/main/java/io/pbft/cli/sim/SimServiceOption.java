@@ -1,5 +1,6 @@
 package io.pbft.cli.sim;
 
+import io.pbft.protocol.membership.InitialServices;
 import io.pbft.audit.determinism.JarScan;
 import io.pbft.audit.determinism.JvmComparison;
 import io.pbft.audit.determinism.Workload;
@@ -116,7 +117,7 @@ final class SimServiceOption {
         Workload workload = new Workload(
                 options.chosenFeatureLevel().isPresent()
                         ? ClusterIds.withGeneration(Digest.ZERO, jarLevel(options))
-                        : ClusterIds.ofGenesis(Digest.ZERO),
+                        : ClusterIds.ofGenesis(Digest.ZERO, InitialServices.KEY_VALUE),
                 options.parties().sortedNames(),
                 pinned.stream().limit(1).map(PinnedJar::version).toList(),
                 files,

@@ -68,7 +68,7 @@ class ContainerFilesTest {
         ClusterConfig cluster = new ClusterDirectory(dir).readNewestConfig();
         assertThat(cluster.parameters().hasLedger()).isTrue();
         assertThat(cluster.clients()).hasSize(3);
-        assertThat(ClusterIds.disabledServices(cluster.clusterId())).containsExactly(BuiltInService.GUEST);
+        assertThat(ClusterIds.initialServices(cluster.clusterId()).disabled()).containsExactly(BuiltInService.GUEST);
     }
 
     /** The cluster's DNS server and the JVM each cache an address for 30 seconds, and redialling takes up to 7. */

@@ -28,7 +28,7 @@ class CollectedProposalsTest {
 
     @BeforeAll
     static void found(@TempDir Path temp) throws Exception {
-        cluster = new FourFounders(temp, "--threshold 1 --accept-risks --parameter ledger=1");
+        cluster = new FourFounders(temp, "--threshold 1 --services etcd,zookeeper --accept-risks --parameter ledger=1");
         orgs = cluster.orgs;
         config();
     }

@@ -2,6 +2,8 @@ package io.pbft.cli.governance;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.pbft.zookeeper.tree.internal.TreeResult;
+import io.pbft.zookeeper.tree.TreeRequest;
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import io.pbft.cli.ClusterFixture;
@@ -187,6 +189,7 @@ class SuccessorTest {
         orgs.run("acme1", "key install client-2");
         call(Timer.SERVICE.encode(new Timer.Set("rent", Duration.ofDays(1), Bytes.utf8("pay"))));
         long revision = etcdRevision();
+        long zxid = zxid();
         Path addition = pass("member add --org birch --host 127.0.0.1 --port " + ports.next() + " --public-key "
                 + orgs.run("birch1", "key generate"));
         orgs.run("birch1", "org join", addition);
@@ -216,6 +219,7 @@ class SuccessorTest {
         assertThat(orgs.run("acme2", "timer list")).contains("rent");
         assertThat(orgs.run("acme2", "config")).contains("ledger budget", "1073741824");
         assertThat(etcdRevision()).isGreaterThan(revision + 1_000_000);
+        assertThat(zxid()).isGreaterThan(zxid + (1L << 40));
         orgs.run("acme2", "backup --id 0", orgs.newMail());
         replicas.stopAll();
         assertThat(audit("verify", oldLedger).out())
@@ -563,6 +567,11 @@ class SuccessorTest {
                                 call(Service.prefix(EtcdMachine.SERVICE).concat(heartbeat)))
                         .get(0))
                 .revision();
+    }
+
+    private long zxid() {
+        Bytes heartbeat = Service.prefix(TreeRequest.SERVICE).concat(new TreeRequest.Beat(1, 0).encode());
+        return TreeResult.WriteResult.decode(call(heartbeat)).zxid();
     }
 
     private Path ledger() {

@@ -137,7 +137,7 @@ class ReleasedClustersIT {
             assertThat(client.call(balance).result().toUtf8()).isEqualTo("107");
             String rows = run("export", "--dir", dir);
 
-            assertThat(LatestRelease.activate(dir)).containsExactly("pbft-features", "pbft-layers");
+            assertThat(LatestRelease.activate(dir)).containsExactly("pbft-features", "pbft-outcomes", "pbft-layers");
             assertThat(client.call(balance).result().toUtf8()).isEqualTo("107");
             assertThat(run("export", "--dir", dir)).isEqualTo(rows);
         }

@@ -100,6 +100,7 @@ class DivergedJarTest {
         Path jar = TestJars.buggy(temp);
         Path corrected = TestJars.pinned(temp, 2, "corrected");
         int interval = NewCluster.local(4).in(dir).parameters().checkpointInterval();
+        ClusterFixture.lowerGeneration(dir, 6);
         start(dir, List.of(jar));
         ClusterFixture.run("service", "activate", "--accept-risks", "--dir", dir, jar, "--no-confirm-outcomes");
         long seq;

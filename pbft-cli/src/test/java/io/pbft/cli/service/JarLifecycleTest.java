@@ -91,8 +91,10 @@ class JarLifecycleTest {
 
         assertProposalNotesNativeCode(a);
 
+        assertThat(CommandRun.of("service", "activate", "--dir", a, second, "--no-confirm-outcomes", "--accept-risks",
+                "--propose", temp.resolve("refused")).err()).contains("feature level 7", "Omit the option");
         Path proposal =
-                propose("service", "activate", second, "--no-confirm-outcomes", "--accept-risks", "--min-steps=65536");
+                propose("service", "activate", second, "--accept-risks", "--min-steps=65536");
         assertThat(run("proposal", "show", "--dir", temp.resolve("b"), proposal))
                 .contains("version 2 of the service echo", TestJars.sha256(second), TestJars.sha256(first));
         TestJars.pinned(jars(0), 2, "two");
@@ -128,7 +130,7 @@ class JarLifecycleTest {
         certify(a);
         replicas.stop(2);
         assertThat(call()).isEqualTo("two");
-        assertReviewWarnsOfAnOmittedOptOut(a);
+        assertReviewWarnsOfAnOmittedPrice(a);
         assertThat(submit(propose("service", "retire", "echo")).exit()).isZero();
         assertThat(call()).startsWith("the service echo was retired, or a repair has suspended it");
         assertThat(run("proposal", "status", "--dir", a, proposal)).startsWith("accepted");
@@ -186,7 +188,6 @@ class JarLifecycleTest {
                         "--dir",
                         dir,
                         third,
-                        "--no-confirm-outcomes",
                         "--accept-risks",
                         "--min-steps=65536"))
                 .contains(TestJars.sha256(third));
@@ -330,11 +331,11 @@ class JarLifecycleTest {
         awaitCaughtUp(3);
     }
 
-    private void assertReviewWarnsOfAnOmittedOptOut(Path dir) throws IOException {
+    private void assertReviewWarnsOfAnOmittedPrice(Path dir) throws IOException {
         Path proposal =
                 propose("service", "activate", TestJars.pinned(temp.resolve("third"), 3, "three"), "--accept-risks");
         assertThat(run("proposal", "show", "--dir", dir, proposal))
-                .contains("pass --no-confirm-outcomes", "--min-steps");
+                .contains("--min-steps");
     }
 
     private void assertLearnerWaitsFor(Path jar, Path dir) throws IOException {

@@ -66,6 +66,7 @@ import org.junit.jupiter.api.io.TempDir;
 class RepairCommandTest {
     private static final int UNCONFIRMED = 4;
     private static final int CONFIRMED = 5;
+    private static final int LAST_WITH_OPT_OUT = 6;
 
     private final Replicas replicas = new Replicas();
 
@@ -408,7 +409,7 @@ class RepairCommandTest {
     @Test
     @Tag("long")
     void writesBetweenADivergenceAndAnActivationSurviveWithoutPermission() throws IOException {
-        start(FeatureLevel.NEWEST, false, false);
+        start(LAST_WITH_OPT_OUT, false, false);
         run("call", "--dir", dir, "--service", "echo", "--encoding", "text", "store");
         run("call", "--dir", dir, "--service", "echo", "--encoding", "text", "differ");
         run("put", "--dir", dir, "acknowledged", "kept");

@@ -1,5 +1,6 @@
 package io.pbft.replica.core;
 
+import io.pbft.replica.core.replicated.StoredSettings;
 import io.pbft.checkpoint.StateView;
 import io.pbft.crypto.Bytes;
 import io.pbft.crypto.Digest;
@@ -143,11 +144,11 @@ public sealed interface Input {
     record OutcomeChained(OutcomeRecord outcome) implements Input {}
 
     /**
-     * Jars are active after the running batch, but none of them has its outcomes confirmed, so the replicas may have
-     * diverged without noticing. If the next batch changes a jar, it must therefore wait until the current state is a
+     * The replicas do not confirm outcomes after the running batch, so a user's service may have diverged unnoticed. If the
+     * next batch may start a chain of outcomes under these settings, it must therefore wait until the current state is a
      * stable checkpoint (rule: checkpoint before a jar change).
      */
-    record UnconfirmedJarActive(long seq) implements Input {}
+    record UnconfirmedState(long seq, StoredSettings settings) implements Input {}
 
     /**
      * This replica has executed the running batch before, and the checksum that it stored then differs from the new

@@ -1,5 +1,6 @@
 package io.pbft.replica.driver;
 
+import io.pbft.protocol.membership.OutcomeConfirmation;
 import io.pbft.checkpoint.SizeLimit;
 import io.pbft.checkpoint.StateView;
 import io.pbft.checkpoint.store.StateStore;
@@ -72,6 +73,9 @@ final class ActiveSettings {
 
     /** The value of {@link SystemEntry#NEXT_TIMER}. */
     private OptionalLong nextTimerMillis;
+
+    /** The feature level before the current batch. */
+    private int levelBeforeBatch;
 
     ActiveSettings(StateStore store, Digest clusterId) {
         this(store, clusterId, List.of());
@@ -155,13 +159,13 @@ final class ActiveSettings {
         storedSettings = storedSettings.withRules(service, rules);
     }
 
-    /** Returns whether an active jar requires the confirmation of outcomes. */
+    /** Returns whether the cluster or an active jar requires the confirmation of outcomes. */
     boolean confirmsOutcomes() {
         return storedSettings.confirmsOutcomes();
     }
 
-    boolean needsCheckpointBeforeJarChange() {
-        return storedSettings.needsCheckpointBeforeJarChange();
+    StoredSettings stored() {
+        return storedSettings;
     }
 
     /**
@@ -193,6 +197,10 @@ final class ActiveSettings {
      * jar gets none.
      */
     Optional<JarRules> rulesFor(Action.ChangeJar change) {
+        if (!change.confirmsOutcomes() && isActive(Feature.CONFIRMED_SERVICES)) {
+            // This message becomes a replicated result, so it must not change.
+            throw new IllegalStateException("from feature level 7 on, every jar confirms its outcomes. Omit --no-confirm-outcomes");
+        }
         if (change.minSteps() > 0) {
             if (!isActive(Feature.MINIMUM_PRICE)) {
                 // This message becomes a replicated result, so it must not change.
@@ -305,8 +313,14 @@ final class ActiveSettings {
                 : applyChange(new SettingsChange(old.revision(), old.limitBytes(), old.disabled(), 0));
     }
 
-    /** Measures the next part of the state, if any is left. Called once for each batch. */
-    void measureNextChunk() {
+    /** Must be called once at the start of each batch. */
+    void onBatchStarted() {
+        levelBeforeBatch = featureLevel();
+        measureNextChunk();
+    }
+
+    /** Measures the next part of the state, if any is left. */
+    private void measureNextChunk() {
         if (!get().measuring()) {
             return;
         }
@@ -408,6 +422,25 @@ final class ActiveSettings {
             isStored = true;
         }
         return isActive(Feature.LAYER_CHECKS);
+    }
+
+    /** Turns on the {@link OutcomeConfirmation} or reads it, and returns its version. The messages are replicated results. */
+    int applyConfirmationChange(ServiceChange change) {
+        if (!change.isVersionQuery()) {
+            if (storedSettings.confirmsAll() || !OutcomeConfirmation.isActivation(change)) {
+                throw new IllegalStateException("the only change of " + OutcomeConfirmation.SERVICE + " is from version 1 to 2, and version " + confirmationVersion() + " is active");
+            }
+            if (!Feature.CONFIRMED_SERVICES.isActiveAt(levelBeforeBatch)) {
+                // The replicas have neither waited for a checkpoint before this batch nor chained it.
+                throw new IllegalStateException("feature level 7 was activated in the same batch. Repeat this change");
+            }
+            storedSettings = storedSettings.confirmingAll();
+        }
+        return confirmationVersion();
+    }
+
+    private int confirmationVersion() {
+        return storedSettings.confirmsAll() ? OutcomeConfirmation.ALL_BATCHES : OutcomeConfirmation.JARS_ONLY;
     }
 
     /** Fails an operation or query for a disabled or suspended service, before any of that service's code runs. */

@@ -1,5 +1,6 @@
 package io.pbft.replica.driver;
 
+import io.pbft.replica.core.admin.Registry;
 import io.pbft.checkpoint.store.StateStore;
 import io.pbft.protocol.Administrators;
 import io.pbft.protocol.membership.AdminOperation;
@@ -31,7 +32,7 @@ record BatchRunner(OperationRunner operations, StateStore store, ActiveSettings 
         // A batch that tries to change a jar is chained even if the change fails. The jar's migration may succeed on
         // some replicas and fail on others. If only a success were chained, the replicas on which it failed would reply
         // without comparing their outcome.
-        if (batch.isNull() || !(settings.confirmsOutcomes() || changesJar(batch))) {
+        if (batch.isNull() || !(settings.confirmsOutcomes() || mayStartChain(batch))) {
             return new Finished(operations.execute(batch), Optional.empty());
         }
         List<BatchOutcome.CallWrites> calls = new ArrayList<>();
@@ -45,10 +46,10 @@ record BatchRunner(OperationRunner operations, StateStore store, ActiveSettings 
                 executed, Optional.of(new BatchOutcome(executed, calls, settings.outcomeEntries()).encode(batch)));
     }
 
-    private static boolean changesJar(Effect.Execute batch) {
+    private boolean mayStartChain(Effect.Execute batch) {
         for (Effect.OperationCall call : batch.calls()) {
             if (call.client() >= Administrators.FIRST_ID
-                    && AdminOperation.decode(call.operation()) instanceof AdminOperation.ChangeJar) {
+                    && Registry.confirmationChanges(call.operation()).anyMatch(settings.stored()::mayStartChain)) {
                 return true;
             }
         }

@@ -177,7 +177,7 @@ final class OperationRunner {
     private List<Input.Result> runCalls(Effect.Execute batch, ServiceCallTracker tracker) {
         seq = batch.seq();
         granted = batch.ownership().granted();
-        settings.measureNextChunk();
+        settings.onBatchStarted();
         List<Input.Result> results = new ArrayList<>(batch.calls().size());
         ResultBudget.Meter budgetMeter = batch.budget().newMeter();
         OperationView.EventBudget events = new OperationView.EventBudget();

@@ -578,11 +578,11 @@ public final class ReplicaDriver {
     /** Passes the results to the core, which then replies and may take a checkpoint. */
     private void returnResultsToCore(Effect.Execute batch, Input.Executed executed) {
         dependencies.listener().onStageEntered(batch.seq(), Stage.REPLY);
-        boolean hasUnconfirmedJar = settings.needsCheckpointBeforeJarChange();
-        if (hasUnconfirmedJar) {
-            handle(new Input.UnconfirmedJarActive(batch.seq()));
+        boolean isUnconfirmed = settings.stored().needsCheckpointBeforeJarChange();
+        if (isUnconfirmed) {
+            handle(new Input.UnconfirmedState(batch.seq(), settings.stored()));
         }
-        if (mayHaveUnsyncedOutcome && (hasUnconfirmedJar || batch.isNull() || config.isCheckpoint(batch.seq()))) {
+        if (mayHaveUnsyncedOutcome && (isUnconfirmed || batch.isNull() || config.isCheckpoint(batch.seq()))) {
             // The core may take a checkpoint after this batch, so the journaled outcomes must be durable first. A
             // replica that restarts from a checkpoint votes for the last outcome in it. If the crash had lost the
             // journal's records, a later rollback could execute those batches again, and the replica could compute and

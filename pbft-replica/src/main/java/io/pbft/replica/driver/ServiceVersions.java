@@ -1,5 +1,6 @@
 package io.pbft.replica.driver;
 
+import io.pbft.protocol.membership.OutcomeConfirmation;
 import io.pbft.checkpoint.State;
 import io.pbft.protocol.ConfigException;
 import io.pbft.protocol.governance.Action;
@@ -127,6 +128,9 @@ final class ServiceVersions {
         }
         if (namesActivation(change, LayerChecks.SERVICE) && settings.applyLayerChange(change)) {
             return LayerChecks.CHECKED_VERSION;
+        }
+        if (namesActivation(change, OutcomeConfirmation.SERVICE) && settings.isActive(Feature.CONFIRMED_SERVICES)) {
+            return settings.applyConfirmationChange(change);
         }
         if (!change.isVersionQuery()) {
             // The new version may fix the bug that made a timer fail, so failed timers fire once more. The name in the

@@ -129,10 +129,8 @@ public record ReplicaHistory(
 
     /** Returns whether the replica reveals the results of its last batches only with a certificate. */
     boolean confirmsOutcomes() {
-        StoredSettings settings = settings();
         return journal.outcomes().lastComputedSeq() > journal.outcomes().lastCertifiedSeq()
-                || settings.jars().stream()
-                        .anyMatch(jar -> !jar.isRetired() && settings.confirmsOutcomes(jar.service()));
+                || settings().confirmsOutcomes();
     }
 
     /** Returns the last sequence number at which a batch other than a null request prepared, or that of the stable checkpoint. */

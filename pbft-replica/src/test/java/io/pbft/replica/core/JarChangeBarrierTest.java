@@ -3,6 +3,7 @@ package io.pbft.replica.core;
 import static io.pbft.replica.core.ReconfigurableCluster.ADMIN;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.pbft.replica.core.replicated.StoredSettings;
 import io.pbft.crypto.Bytes;
 import io.pbft.crypto.Digest;
 import io.pbft.crypto.Signer;
@@ -19,8 +20,32 @@ import org.junit.jupiter.api.Test;
 
 /** Backups excuse the wait for a checkpoint, so a primary must not be able to cause one for each batch. */
 class JarChangeBarrierTest {
+    private static final JarVersion JAR = new JarVersion("log", 1, Digest.of(Bytes.utf8("jar")));
+
     private final CoreHarness world = new ReconfigurableCluster().world;
     private final Signer administrator = ReconfigurableCluster.signer(world, "client " + ADMIN);
+    private StoredSettings settings = StoredSettings.initial(Digest.ZERO, List.of()).withLevelAtLeast(7);
+
+    @Test
+    void outdatedJarChangeCausesNoCheckpoint() {
+        orderChangeThatIsAlreadyActive(7);
+
+        assertCheckpoints(2, List.of());
+    }
+
+    /** A replica of release 0.9.0 waits for this checkpoint. */
+    @Test
+    void outdatedJarChangeCausesACheckpointAtLevel6() {
+        orderChangeThatIsAlreadyActive(6);
+
+        assertCheckpoints(2, List.of(1L));
+    }
+
+    private void orderChangeThatIsAlreadyActive(int level) {
+        settings = StoredSettings.initial(Digest.ZERO, List.of(JAR)).withLevelAtLeast(level);
+        order(1, Batch.NULL);
+        order(2, jarChangeSignedBy(administrator));
+    }
 
     @Test
     void replayedJarChangeCausesNoFurtherCheckpoint() {
@@ -45,8 +70,7 @@ class JarChangeBarrierTest {
     }
 
     private Batch jarChangeSignedBy(Signer sender) {
-        JarVersion jar = new JarVersion("log", 1, Digest.of(Bytes.utf8("jar")));
-        JarChange change = new JarChange(new Action.ChangeJar(jar, Digest.ZERO), Long.MAX_VALUE);
+        JarChange change = new JarChange(new Action.ChangeJar(JAR, Digest.ZERO), Long.MAX_VALUE);
         Bytes operation =
                 new AdminOperation.ChangeJar(change.approve(CoreHarness.CLUSTER, List.of(administrator))).encode();
         Request request = new Request(ADMIN, CoreHarness.EPOCH, 1, 1, -1, List.of(operation));
@@ -58,7 +82,7 @@ class JarChangeBarrierTest {
     private void order(long seq, Batch batch) {
         world.crash(0);
         for (int backup = 1; backup < 4; backup++) {
-            world.step(backup, new Input.UnconfirmedJarActive(seq - 1));
+            world.step(backup, new Input.UnconfirmedState(seq - 1, settings));
         }
         world.post(0, world.proposedBatch(0, seq, batch));
         world.deliver();

@@ -2,6 +2,7 @@ package io.pbft.replica.driver;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.pbft.protocol.membership.InitialServices;
 import io.pbft.checkpoint.SizeLimit;
 import io.pbft.checkpoint.State;
 import io.pbft.checkpoint.StateView;
@@ -227,7 +228,7 @@ class ActiveSettingsTest {
 
     @Test
     void disabledServiceIsNeverCalled() {
-        settings = new ActiveSettings(store, ClusterIds.create(new SecureRandom(), Set.of(BuiltInService.GUEST)));
+        settings = new ActiveSettings(store, ClusterIds.create(new SecureRandom(), new InitialServices(Set.of(BuiltInService.GUEST), false)));
         machine = Services.of(new KvStateMachine()).with("guest", new KvStateMachine());
         Bytes get = Service.prefix("guest").concat(new KvOperation.Get(Bytes.utf8("a")).encode());
         assertThat(error(get)).contains("pbft service enable guest");

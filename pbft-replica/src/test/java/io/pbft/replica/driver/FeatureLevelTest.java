@@ -5,6 +5,9 @@ import static io.pbft.protocol.membership.FeatureLevel.NEWEST;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import java.security.SecureRandom;
+import io.pbft.protocol.membership.InitialServices;
+import io.pbft.protocol.membership.OutcomeConfirmation;
 import io.pbft.checkpoint.store.MemoryStateStore;
 import io.pbft.crypto.Bytes;
 import io.pbft.crypto.Digest;
@@ -109,7 +112,7 @@ class FeatureLevelTest {
         ActiveSettings lagging = new ActiveSettings(store, clusterId(BASE));
         change(BASE, NEWEST);
         settings.applyChange(new SettingsChange(settings.get().revision(), 1 << 20, Set.of(), 0));
-        settings.measureNextChunk();
+        settings.onBatchStarted();
         settings.setJars(List.of());
         store.takeCheckpoint(1, settings.addToSystemChanges(Map.of()), root -> {});
 
@@ -146,6 +149,29 @@ class FeatureLevelTest {
         assertThat(change(3, 4)).isEqualTo(level(4));
 
         assertThat(settings.featureLevel()).isEqualTo(BASE);
+    }
+
+    @Test
+    void confirmationCannotStartInTheBatchThatRaisesTheLevel() {
+        ServiceChange activation = new ServiceChange(OutcomeConfirmation.SERVICE, 1, 2, NOW);
+        change(BASE, NEWEST);
+
+        assertThatThrownBy(() -> settings.applyConfirmationChange(activation)).hasMessageContaining("same batch");
+        settings.onBatchStarted();
+        assertThat(settings.applyConfirmationChange(activation)).isEqualTo(2);
+        assertThat(StoredSettings.decode(settings.stored().encode())).isEqualTo(settings.stored());
+    }
+
+    @Test
+    void successorMakesNoDeclarationThatItsPredecessorDidNotMake() {
+        Digest declared = ClusterIds.create(new SecureRandom(), InitialServices.KEY_VALUE);
+        StoredSettings old = StoredSettings.initial(clusterId(6), List.of()).withLevelAtLeast(6);
+
+        assertThat(old.inherit(clusterId(6), declared).confirmsAll()).isTrue();
+        assertThat(old.inherit(clusterId(6), declared).settings().disabled()).isEmpty();
+        assertThat(old.inherit(clusterId(6), clusterId(6))).isEqualTo(old);
+        assertThat(old.inherit(declared, declared).confirmsAll()).isFalse();
+        assertThat(old.confirmingAll().inherit(declared, declared).confirmsAll()).isTrue();
     }
 
     static IntStream levelsAboveBase() {
@@ -267,8 +293,8 @@ class FeatureLevelTest {
                     return new Descriptor(old.name(), old.approvalKey(), fresh.operatorKey(), fresh.replicas());
                 })
                 .toList();
-        return new Inheritance(
-                genesis, store.systemEntries(), EraConfig.of(Genesis.build(founders, 1, genesis.parameters())));
+        ClusterConfig successor = Genesis.build(founders, 1, genesis.parameters());
+        return new Inheritance(genesis, store.systemEntries(), EraConfig.of(successor), withGeneration(successor.clusterId(), BASE));
     }
 
     /** Has a proposal raise the level from that of the genesis. */

@@ -85,6 +85,13 @@ public final class Services implements StateMachine {
         return machine instanceof Services services ? Optional.of(services) : Optional.empty();
     }
 
+    /** Internal. Returns the service that receives the operations without a prefix. */
+    @ApiStatus.Internal
+    @SuppressWarnings("exports")
+    public StateMachine unnamed() {
+        return unnamed;
+    }
+
     /** Internal. Returns the services other than pinned jars, with "" for the unnamed one. */
     @ApiStatus.Internal
     @SuppressWarnings("exports")

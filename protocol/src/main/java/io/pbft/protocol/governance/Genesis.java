@@ -1,5 +1,6 @@
 package io.pbft.protocol.governance;
 
+import io.pbft.protocol.membership.InitialServices;
 import io.pbft.crypto.Digest;
 import io.pbft.crypto.SignatureScheme;
 import io.pbft.protocol.Administrators;
@@ -25,7 +26,7 @@ import org.jetbrains.annotations.ApiStatus;
 
 /**
  * Founds a cluster with a charter. The <i>genesis</i> is the configuration of era 0. Its charter ID is a digest of the
- * organizations, threshold, replicas, parameters and service jars, and its cluster ID contains 192 bits of that digest.
+ * organizations, threshold, replicas, parameters, services and jars, and its cluster ID contains 192 bits of that digest.
  */
 @ApiStatus.Internal
 @SuppressWarnings("exports")
@@ -46,6 +47,12 @@ public final class Genesis {
     /** Builds a genesis whose services are active from the start, each with one of the given jars. */
     public static ClusterConfig build(
             List<Descriptor> founders, int threshold, ProtocolParameters parameters, List<JarVersion> jars) {
+        return build(founders, threshold, parameters, jars, InitialServices.KEY_VALUE);
+    }
+
+    /** Builds a genesis that also chooses the built-in services, and whether replicas may run embedded ones. */
+    public static ClusterConfig build(
+            List<Descriptor> founders, int threshold, ProtocolParameters parameters, List<JarVersion> jars, InitialServices services) {
         Fields.requireRange("number of organizations", founders.size(), 1, Administrators.MAX);
         List<Organization> organizations = new ArrayList<>();
         List<ReplicaInfo> replicas = new ArrayList<>();
@@ -61,9 +68,9 @@ public final class Genesis {
                     IntStream.range(first, replicas.size()).boxed().toList()));
         }
         Fields.requireRange("number of replicas", replicas.size(), Limits.REPLICAS_MIN, Limits.REPLICAS_MAX);
-        Digest fingerprint = includeJars(
-                fingerprint(new Charter(Digest.ZERO, threshold, organizations), replicas, parameters), jars);
-        Digest clusterId = ClusterIds.ofGenesis(fingerprint);
+        Digest members = fingerprint(new Charter(Digest.ZERO, threshold, organizations), replicas, parameters);
+        Digest fingerprint = includeServices(includeJars(members, jars), services);
+        Digest clusterId = ClusterIds.ofGenesis(fingerprint, services);
         Era era = Era.first(clusterId, replicas.size())
                 .withCharter(new Charter(fingerprint, threshold, organizations))
                 .withGenesisJars(jars);
@@ -81,7 +88,8 @@ public final class Genesis {
             ClusterConfig founders, ProtocolParameters parameters, Predecessor predecessor) {
         Charter charter = founders.charter();
         Digest fingerprint = includePredecessor(fingerprint(charter, founders.replicas(), parameters), predecessor);
-        Digest clusterId = ClusterIds.ofGenesis(fingerprint);
+        // The successor's initial state contains the predecessor's services, which take precedence over those of the ID.
+        Digest clusterId = ClusterIds.ofGenesis(fingerprint, InitialServices.KEY_VALUE);
         Era era = Era.first(clusterId, founders.replicas().size())
                 .withCharter(new Charter(fingerprint, charter.threshold(), charter.organizations()))
                 .withPredecessor(predecessor);
@@ -121,6 +129,17 @@ public final class Genesis {
         });
     }
 
+    /** A genesis with the default services keeps the fingerprint that release 0.9.0 gave it. */
+    private static Digest includeServices(Digest fingerprint, InitialServices services) {
+        if (services.equals(InitialServices.KEY_VALUE)) {
+            return fingerprint;
+        }
+        return Fields.digest("pbft.fingerprint.services.v1", out -> {
+            out.digest(fingerprint);
+            out.u8(services.toMask());
+        });
+    }
+
     /** A genesis without jars keeps the fingerprint that release 0.4.0 gave it. */
     private static Digest includeJars(Digest fingerprint, List<JarVersion> jars) {
         Fields.requireRange("number of services", jars.size(), 0, JarVersion.SERVICES_MAX);
@@ -148,7 +167,9 @@ public final class Genesis {
     public static void check(Digest clusterId, Era era, List<ReplicaInfo> replicas, ProtocolParameters parameters) {
         Charter charter = era.charter();
         replicas.forEach(replica -> Fields.requireAddress(replica.host(), replica.port()));
-        Digest own = includeJars(fingerprint(charter, replicas, parameters), era.genesisJars());
+        Digest own = includeServices(
+                includeJars(fingerprint(charter, replicas, parameters), era.genesisJars()),
+                ClusterIds.chosenByGenesis(clusterId).orElse(InitialServices.KEY_VALUE));
         Digest expected =
                 era.predecessor().map(old -> includePredecessor(own, old)).orElse(own);
         if (!charter.id().equals(expected) || !ClusterIds.isOfGenesis(clusterId, charter.id())) {

@@ -72,7 +72,13 @@ public enum Feature {
     MINIMUM_PRICE(Release.V0_8),
 
     /** Replicas refuse an administrative change that did not run, and an outdated change of a jar forces no checkpoint. */
-    EXACT_VERDICTS(Release.V0_10);
+    EXACT_VERDICTS(Release.V0_10),
+
+    /** A cluster can {@linkplain OutcomeConfirmation confirm every batch}, and a jar can no longer opt out of confirmation. */
+    CONFIRMED_SERVICES(Release.V0_10),
+
+    /** A successor moves ZooKeeper's zxid ahead, as a restore does. The successor's generation decides. */
+    SUCCESSOR_ZXIDS(Release.V0_10);
 
     private final Release release;
     private final String reportedName;

@@ -26,6 +26,7 @@ import java.util.stream.Stream;
  * @param rules the rules of each service whose pinned jar has work limits
  * @param classPath the services other than pinned jars, with "" for the unnamed one, or none if they are unknown
  * @param platform the Java release and the version of its time zone data, or "" if they are unknown
+ * @param hasEmbedded whether the replica has a service that is neither built in nor a pinned jar
  */
 @JsonIgnoreProperties(ignoreUnknown = true)
 public record ServiceReport(
@@ -36,7 +37,8 @@ public record ServiceReport(
         List<ServiceCondition> conditions,
         Map<String, JarRules> rules,
         List<String> classPath,
-        String platform) {
+        String platform,
+        boolean hasEmbedded) {
     /** The report of a replica that names no services. */
     public static final ServiceReport NONE = new ServiceReport(List.of(), List.of(), false);
 
@@ -104,7 +106,7 @@ public record ServiceReport(
             List<ServiceCondition> conditions,
             Map<String, JarRules> rules,
             List<String> classPath) {
-        this(active, jars, hostsJars, withoutLimits, conditions, rules, classPath, "");
+        this(active, jars, hostsJars, withoutLimits, conditions, rules, classPath, "", false);
     }
 
     /** Creates a report without conditions or rules. */

@@ -10,6 +10,7 @@ import static io.pbft.protocol.governance.Consortium.signer;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.pbft.protocol.membership.InitialServices;
 import io.pbft.crypto.Bytes;
 import io.pbft.crypto.Digest;
 import io.pbft.protocol.BuiltInService;
@@ -59,8 +60,31 @@ class CharterTest {
         assertThat(Genesis.contains(genesis, new Descriptor("c", key("c"), key("c operator"), List.of())))
                 .isFalse();
         assertThat(Genesis.missingApprovals(genesis, approvals, SCHEME)).containsExactly("c");
-        assertThat(ClusterIds.disabledServices(genesis.clusterId())).containsExactly(BuiltInService.GUEST);
+        assertThat(ClusterIds.initialServices(genesis.clusterId())).isEqualTo(InitialServices.KEY_VALUE);
         assertThat(ClusterIds.generation(genesis.clusterId())).isGreaterThanOrEqualTo(2);
+    }
+
+    @Test
+    void fingerprintCoversTheServices() {
+        InitialServices chosen = new InitialServices(Set.of(BuiltInService.GUEST, BuiltInService.ZOOKEEPER), true);
+        List<Descriptor> founders = Stream.of("a", "b", "c", "d").map(Consortium::descriptor).toList();
+        ClusterConfig other = Genesis.build(founders, 3, ProtocolParameters.DEFAULT, List.of(), chosen);
+        String id = other.clusterId().toHex();
+
+        assertThat(other.charter().id()).isNotEqualTo(genesis.charter().id());
+        assertThat(ClusterIds.initialServices(parse(other.toJson()).clusterId())).isEqualTo(chosen);
+        for (String mask : List.of("80", "67")) {
+            String edited = other.toJson().replace(id, id.substring(0, 60) + mask + id.substring(62));
+            assertThatThrownBy(() -> parse(edited)).hasMessageContaining("differ from the genesis");
+        }
+    }
+
+    @Test
+    void genesisOfAnEarlierGenerationKeepsItsServices() {
+        String id = genesis.clusterId().toHex();
+        ClusterConfig earlier = parse(genesis.toJson().replace(id, id.substring(0, 62) + "06"));
+
+        assertThat(ClusterIds.initialServices(earlier.clusterId())).isEqualTo(new InitialServices(Set.of(BuiltInService.GUEST), true));
     }
 
     @Test

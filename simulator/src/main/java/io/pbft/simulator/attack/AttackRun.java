@@ -159,7 +159,8 @@ public record AttackRun(
         List<String> words =
                 new ArrayList<>(List.of("--topology", topology.name().toLowerCase(Locale.ROOT)));
         if (plan.get(Parameter.JAR_CHANGES) > 0) {
-            words.addAll(List.of("--administrators", "1"));
+            // At level 7, only a change whose migration fails can be repeated with this effect.
+            words.addAll(List.of("--administrators", "1", "--feature-level", "6"));
         }
         return SimOptions.parse(words).toBuilder()
                 .clients(FIRST_COLLUDING_CLIENT + plan.get(Parameter.CLIENTS))

@@ -116,7 +116,7 @@ public final class StepRecorder {
             @Override
             public void step(Input input, Effects out) {
                 core.step(input, effects);
-                if (input instanceof Input.UnconfirmedJarActive active) {
+                if (input instanceof Input.UnconfirmedState active) {
                     unconfirmedJarSeq = active.seq();
                 }
                 // The core may skip this state in favor of a later one, but it is still on disk after a crash.

@@ -1,5 +1,6 @@
 package io.pbft.simulator.node;
 
+import io.pbft.protocol.membership.InitialServices;
 import io.pbft.crypto.Bytes;
 import io.pbft.crypto.Digest;
 import io.pbft.crypto.Ed25519;
@@ -164,7 +165,7 @@ public final class World {
                 .mapToObj(id -> new Descriptor.Replica("127.0.0.1", 7_000 + id, replicaKeys.get(id)))
                 .toList();
         ClusterConfig founded =
-                consortium.found(options.parties().organizations(), replicas, options.parameters(), genesisJars());
+                consortium.found(options.parties().organizations(), replicas, options.parameters(), genesisJars(), InitialServices.KEY_VALUE);
         PublicKey operator = founded.charter().organizations().get(0).operatorKey();
         unclaimedSigners.put(NodeId.client(Administrators.FIRST_ID), scheme.signer(consortium.privateKey(operator)));
         return SimulatedIds.atLevel(options.featureLevel(), founded);

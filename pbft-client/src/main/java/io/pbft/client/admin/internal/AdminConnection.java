@@ -335,9 +335,9 @@ public class AdminConnection implements AutoCloseable {
         try {
             return submitServiceChange(ServiceChange.activeVersionQuery(service, validUntilMillis()));
         } catch (AdminException e) {
-            // Until the first activation, replicas reject this query as earlier releases do.
+            // Until the first activation, replicas reject this query as earlier releases do. The other names start at 1.
             if (FeatureLevel.isActivationName(service) && e.getCause() instanceof OperationFailedException) {
-                return service.equals(FeatureLevel.SERVICE) ? FeatureLevel.BASE : LayerChecks.UNCHECKED_VERSION;
+                return service.equals(FeatureLevel.SERVICE) ? FeatureLevel.BASE : 1;
             }
             throw e;
         }
@@ -346,24 +346,39 @@ public class AdminConnection implements AutoCloseable {
     /** Submits a service change, and returns the version that is active afterwards. */
     protected int submitServiceChange(ServiceChange change) {
         return Math.toIntExact(
-                submit(new AdminOperation.ActivateService(change.approve(cluster.clusterId(), signers))));
+                submit(new AdminOperation.ActivateService(change.approve(cluster.clusterId(), currentSigners()))));
     }
 
     /** Cancels as many matching timers as one operation may, and returns their number. */
     long cancelTimers(TimerCancellation order) {
-        return submit(new AdminOperation.CancelTimers(order.approve(cluster.clusterId(), signers)));
+        return submit(new AdminOperation.CancelTimers(order.approve(cluster.clusterId(), currentSigners())));
     }
 
     void changeSettings(SettingsChange change) {
-        submit(new AdminOperation.ChangeSettings(change.approve(cluster.clusterId(), signers)));
+        submit(new AdminOperation.ChangeSettings(change.approve(cluster.clusterId(), currentSigners())));
     }
 
     void changeJar(JarChange change) {
-        submit(new AdminOperation.ChangeJar(change.approve(cluster.clusterId(), signers)));
+        submit(new AdminOperation.ChangeJar(change.approve(cluster.clusterId(), currentSigners())));
     }
 
     void changeQuota(QuotaChange change) {
-        submit(new AdminOperation.ChangeQuota(change.approve(cluster.clusterId(), signers)));
+        submit(new AdminOperation.ChangeQuota(change.approve(cluster.clusterId(), currentSigners())));
+    }
+
+    /**
+     * Returns the signers whose keys are registered now. Below feature level 7, replicas report a change as done without running
+     * it if it becomes approved through a key rotation in its own batch. A change with only these signatures cannot become so.
+     */
+    private List<Signer> currentSigners() {
+        if (signers.size() == 1) {
+            // Replicas execute a request only if its sender's key was current at the start of the batch.
+            return signers;
+        }
+        List<PublicKey> registered = readRegistryPages(
+                        from -> new AdminOperation.ListRegistrations(Math.max(from, Administrators.FIRST_ID)))
+                .administratorKeys();
+        return signers.stream().filter(signer -> registered.contains(signer.publicKey())).toList();
     }
 
     private long submit(AdminOperation operation) {

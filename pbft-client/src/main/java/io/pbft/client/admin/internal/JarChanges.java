@@ -93,6 +93,12 @@ public final class JarChanges {
                     "cannot activate " + change.next().describe() + " with --no-confirm-outcomes, because the cluster"
                             + " lacks feature level 5. Omit the option, since this level confirms no outcomes");
         }
+        if (!change.confirmsOutcomes() && Feature.CONFIRMED_SERVICES.isActiveAt(level)) {
+            throw new AdminException(
+                    Reason.INVALID_REQUEST,
+                    "cannot activate " + change.next().describe() + " with --no-confirm-outcomes, because every jar"
+                            + " confirms its outcomes from feature level 7 on. Omit the option");
+        }
         if (change.minSteps() > 0 && !Feature.MINIMUM_PRICE.isActiveAt(level)) {
             throw new AdminException(
                     Reason.INVALID_REQUEST,

@@ -1,5 +1,7 @@
 package io.pbft.client.admin.internal;
 
+import io.pbft.protocol.membership.Feature;
+import io.pbft.protocol.membership.OutcomeConfirmation;
 import io.pbft.client.admin.AdminException;
 import io.pbft.client.admin.AdminException.Reason;
 import io.pbft.protocol.ClusterConfig;
@@ -68,6 +70,11 @@ public final class ServiceActivation {
         }
         requireInstalled(before, version, failure);
         if (!dryRun) {
+            if (service.equals(OutcomeConfirmation.SERVICE)
+                    && !Feature.CONFIRMED_SERVICES.isActiveAt(connection.readActiveVersion(FeatureLevel.SERVICE))) {
+                throw new AdminException(Reason.INVALID_REQUEST, failure + ", because the cluster lacks feature level 7. Run"
+                        + " 'pbft upgrade activate --service pbft-features=7' first");
+            }
             connection.submitServiceChange(
                     new ServiceChange(service, before, version, AdminConnection.validUntilMillis()));
         }

@@ -1,5 +1,7 @@
 package io.pbft.replica.core.admin;
 
+import io.pbft.protocol.membership.OutcomeConfirmation;
+import io.pbft.protocol.membership.Feature;
 import io.pbft.crypto.Bytes;
 import io.pbft.crypto.PublicKey;
 import io.pbft.protocol.MalformedMessage;
@@ -36,6 +38,7 @@ final class AdminExecutor {
     private final AdminRules rules;
     private final ClientActions clients;
     private final ProposalExecutor proposals;
+    private boolean hasExactVerdicts;
 
     AdminExecutor(
             int requiredApprovals,
@@ -55,6 +58,10 @@ final class AdminExecutor {
         this.reconfiguration = reconfiguration;
         this.renewals = renewals;
         this.rules = new AdminRules(requiredApprovals, registrations, history, reconfiguration);
+    }
+
+    void setFeatureLevel(int level) {
+        hasExactVerdicts = Feature.EXACT_VERDICTS.isActiveAt(level);
     }
 
     AdminOutcome execute(long seq, int client, Bytes operation, long timeMillis, long pageBytes) {
@@ -90,11 +97,13 @@ final class AdminExecutor {
         AdminResult.Verdict forService = rules.validateServiceOperation(operation, timeMillis);
         if (forService == AdminResult.Verdict.DONE && activatesPruning(operation)) {
             renewals.activatePruning();
+        } else if (forService == AdminResult.Verdict.DONE && hasExactVerdicts) {
+            // The application executes these operations if they are valid at the start of the batch, and they then do not
+            // arrive here. This operation became valid only through an earlier operation of its batch, such as the rotation of a
+            // key, so it has not run. Lower levels must still report it as done.
+            return result(AdminResult.Verdict.OUTDATED);
         }
         if (forService != null) {
-            // The application executes these operations, and admitToStateMachine has already passed this operation to
-            // it if it was valid at the start of the batch. Apart from the activation of pruning, the registry only
-            // reports the verdict.
             return result(forService);
         }
         if (operation instanceof AdminOperation.SubmitProposal submit) {
@@ -232,18 +241,25 @@ final class AdminExecutor {
         }
     }
 
-    static boolean isJarChange(Bytes operation) {
+    /** See {@link Registry#confirmationChanges}. */
+    static Stream<Action> confirmationChanges(Bytes operation) {
+        AdminOperation decoded;
         try {
-            AdminOperation decoded = AdminOperation.decode(operation);
-            return decoded instanceof AdminOperation.SubmitProposal submit
-                    ? submit.approved().proposal().actions().stream().anyMatch(Action.ChangeJar.class::isInstance)
-                    : decoded instanceof AdminOperation.ChangeJar;
+            decoded = AdminOperation.decode(operation);
         } catch (MalformedMessage e) {
-            return false;
+            return Stream.empty();
         }
+        if (decoded instanceof AdminOperation.SubmitProposal submit) {
+            return submit.approved().proposal().actions().stream()
+                    .filter(action -> action instanceof Action.ChangeJar || action.equals(OutcomeConfirmation.ACTIVATION));
+        }
+        if (decoded instanceof AdminOperation.ActivateService activate && OutcomeConfirmation.isActivation(activate.change())) {
+            return Stream.of(OutcomeConfirmation.ACTIVATION);
+        }
+        return decoded instanceof AdminOperation.ChangeJar jar ? Stream.of(jar.change().action()) : Stream.empty();
     }
 
-    boolean isApprovedJarChange(long seq, Bytes change, long timeMillis) {
+    boolean isApproved(long seq, Bytes change, long timeMillis) {
         return AdminOperation.decode(change) instanceof AdminOperation.SubmitProposal submit
                 ? proposals.judge(submit.approved(), timeMillis) == AdminResult.Verdict.DONE
                 : isRunByStateMachine(seq, change, timeMillis);

@@ -47,7 +47,7 @@ public final class Inheritance {
      * @param system the certified system entries of the backup
      * @throws IllegalArgumentException if these founders may not continue the cluster
      */
-    public Inheritance(ClusterConfig cluster, List<StateView.Entry> system, EraConfig founders) {
+    public Inheritance(ClusterConfig cluster, List<StateView.Entry> system, EraConfig founders, Digest successorId) {
         SystemEntry.requireKnown(system);
         // Use the last adopted plan even if its era had not started when the backup was taken. If that plan expels an
         // organization, the previous charter would still count it towards the threshold for founding a successor.
@@ -69,13 +69,13 @@ public final class Inheritance {
         List<ExecutionParameters> terms = List.of(ExecutionParameters.of(0, 0, lastConfig.parameters()));
         registry = new Registry(new Config(0, cluster.quorum(), 0, lastConfig.parameters(), terms, genesis));
         registry.load(system);
-        copyEntries(cluster.clusterId(), system);
+        copyEntries(cluster.clusterId(), successorId, system);
         inheritClients(founders.charter());
         inheritExpulsions();
         retireKeys(founders);
     }
 
-    private void copyEntries(Digest clusterId, List<StateView.Entry> system) {
+    private void copyEntries(Digest clusterId, Digest successorId, List<StateView.Entry> system) {
         StoredSettings settings = StoredSettings.initial(clusterId, List.of());
         for (StateView.Entry entry : system) {
             if (entry.key().equals(StoredSettings.KEY)) {
@@ -87,7 +87,7 @@ public final class Inheritance {
         // Discard the recorded size of the state. Founding a successor also migrates the entries of the etcd service,
         // and that migration does not update the size. If there is a size limit, the successor measures its state
         // again.
-        entries.put(StoredSettings.KEY, Optional.of(settings.withoutSize().encode()));
+        entries.put(StoredSettings.KEY, Optional.of(settings.inherit(clusterId, successorId).encode()));
     }
 
     private boolean isCopied(Bytes key) {

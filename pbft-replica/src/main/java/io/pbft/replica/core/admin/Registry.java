@@ -1,5 +1,7 @@
 package io.pbft.replica.core.admin;
 
+import java.util.function.Predicate;
+import io.pbft.protocol.governance.Action;
 import io.pbft.checkpoint.StateView;
 import io.pbft.crypto.Bytes;
 import io.pbft.crypto.PublicKey;
@@ -290,6 +292,7 @@ public final class Registry implements RegistryView {
 
     /** Sets the feature level for the following administrative operations. The driver stores it. */
     public void setFeatureLevel(int level) {
+        executor.setFeatureLevel(level);
         clients.identities.setActive(Feature.MEMBER_IDENTITIES.isActiveAt(level));
     }
 
@@ -323,7 +326,7 @@ public final class Registry implements RegistryView {
         return executor.admitToStateMachine(seq, operation, timeMillis);
     }
 
-    /** Returns the administrative operations that request the change of a jar, whether or not they are approved. */
+    /** Returns the administrative operations with {@link #confirmationChanges}, whether or not they are approved. */
     public static Stream<Bytes> jarChanges(Batch batch) {
         return batch.requests().stream().flatMap(request -> jarChanges(request.statement()));
     }
@@ -331,12 +334,17 @@ public final class Registry implements RegistryView {
     private static Stream<Bytes> jarChanges(Request request) {
         return request.client() < Administrators.FIRST_ID
                 ? Stream.empty()
-                : request.operations().stream().filter(AdminExecutor::isJarChange);
+                : request.operations().stream().filter(operation -> confirmationChanges(operation).findAny().isPresent());
+    }
+
+    /** Returns the changes of jars in an administrative operation, and any activation of confirmed outcomes for all batches. */
+    public static Stream<Action> confirmationChanges(Bytes operation) {
+        return AdminExecutor.confirmationChanges(operation);
     }
 
     @Override
-    public boolean hasApprovedJarChange(long seq, Request request, long timeMillis) {
-        return jarChanges(request).anyMatch(change -> executor.isApprovedJarChange(seq, change, timeMillis));
+    public boolean hasApprovedChange(long seq, Request request, long timeMillis, Predicate<Action> selected) {
+        return jarChanges(request).filter(change -> confirmationChanges(change).anyMatch(selected)).anyMatch(change -> executor.isApproved(seq, change, timeMillis));
     }
 
     /**

@@ -241,8 +241,8 @@ public final class Replica implements Core {
             execution.onExecuted(executed, out);
         } else if (input instanceof Input.OutcomeChained chained) {
             state.outcomes.append(chained.outcome());
-        } else if (input instanceof Input.UnconfirmedJarActive active) {
-            state.jarBarrier.enableAfter(active.seq());
+        } else if (input instanceof Input.UnconfirmedState unconfirmed) {
+            state.jarBarrier.enableAfter(unconfirmed.seq(), unconfirmed.settings());
         } else if (input instanceof Input.OutcomeDiffered differed) {
             execution.onOutcomeDiffered(differed.seq(), out);
         } else if (input instanceof Input.ConfirmationDurable durable) {

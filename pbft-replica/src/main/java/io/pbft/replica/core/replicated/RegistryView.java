@@ -1,5 +1,7 @@
 package io.pbft.replica.core.replicated;
 
+import java.util.function.Predicate;
+import io.pbft.protocol.governance.Action;
 import io.pbft.crypto.PublicKey;
 import io.pbft.protocol.governance.LedgerBudget;
 import io.pbft.protocol.governance.Ownership;
@@ -49,8 +51,8 @@ public interface RegistryView {
      */
     boolean isSignedWithCurrentKey(long seq, Batch batch, int index);
 
-    /** Returns whether the request contains an approved change of a jar, if it is executed at {@code seq}. */
-    boolean hasApprovedJarChange(long seq, Request request, long timeMillis);
+    /** Returns whether the request contains an approved change that {@code selected} accepts, if it runs at {@code seq}. */
+    boolean hasApprovedChange(long seq, Request request, long timeMillis, Predicate<Action> selected);
 
     /**
      * Returns whether the client's ledger budget is used up at this time. A batch then skips the client's requests

@@ -1,5 +1,8 @@
 package io.pbft.replica.core.replicated;
 
+import io.pbft.protocol.membership.OutcomeConfirmation;
+import io.pbft.protocol.membership.InitialServices;
+import io.pbft.protocol.governance.Action;
 import io.pbft.checkpoint.StateView;
 import io.pbft.crypto.Bytes;
 import io.pbft.crypto.Digest;
@@ -36,6 +39,7 @@ import java.util.TreeMap;
  *     level
  * @param rules the rules of each service whose jar was activated with {@link Feature#WORK_LIMITS}
  * @param suspended the retired elements of {@code jars} that a repair has suspended at feature level 5 or later
+ * @param confirmsAll whether the cluster has the {@link OutcomeConfirmation}
  */
 public record StoredSettings(
         ClusterSettings settings,
@@ -44,7 +48,8 @@ public record StoredSettings(
         List<JarVersion> jars,
         int featureLevel,
         Map<String, JarRules> rules,
-        List<JarVersion> suspended) {
+        List<JarVersion> suspended,
+        boolean confirmsAll) {
     public static final Bytes KEY = SystemEntry.SETTINGS.key();
 
     public StoredSettings {
@@ -55,14 +60,16 @@ public record StoredSettings(
 
     /** Returns the settings of a cluster whose state has no such entry. */
     public static StoredSettings initial(Digest clusterId, List<JarVersion> jars) {
+        InitialServices services = ClusterIds.initialServices(clusterId);
         return new StoredSettings(
-                ClusterSettings.initial(ClusterIds.disabledServices(clusterId)),
+                ClusterSettings.initial(services.disabled()),
                 Bytes.EMPTY,
                 false,
                 jars,
                 FeatureLevel.BASE,
                 Collections.emptyMap(),
-                List.of());
+                List.of(),
+                services.embedded() && Feature.CONFIRMED_SERVICES.isInitialIn(clusterId));
     }
 
     /** Returns the pinned jars in a checkpoint's entry for {@link #KEY}. */
@@ -90,13 +97,15 @@ public record StoredSettings(
                     in.remaining() > 0 ? JarVersion.readAll(in) : List.of(),
                     in.remaining() > 0 ? in.u32("featureLevel", Integer.MAX_VALUE) : FeatureLevel.BASE,
                     Collections.emptyMap(),
-                    List.of());
+                    List.of(),
+                    false);
             FeatureLevel.requireSupported(stored.featureLevel);
             for (JarVersion jar : in.remaining() > 0 ? stored.jars : List.<JarVersion>of()) {
                 Optional<JarRules> own = JarRules.read(in);
                 stored = own.isPresent() ? stored.withRules(jar.service(), own.get()) : stored;
             }
             stored = stored.withSuspended(in.remaining() > 0 ? JarVersion.readAll(in) : List.of());
+            stored = in.remaining() > 0 && in.bool("confirmsAll") ? stored.confirmingAll() : stored;
             in.requireEnd();
             return stored;
         } catch (MalformedMessage | IllegalArgumentException e) {
@@ -105,23 +114,23 @@ public record StoredSettings(
     }
 
     public StoredSettings withSettings(ClusterSettings next) {
-        return new StoredSettings(next, nextUnmeasuredKey, layerChecksActivated, jars, featureLevel, rules, suspended);
+        return new StoredSettings(next, nextUnmeasuredKey, layerChecksActivated, jars, featureLevel, rules, suspended, confirmsAll);
     }
 
     public StoredSettings withJars(List<JarVersion> next) {
         return new StoredSettings(
-                settings, nextUnmeasuredKey, layerChecksActivated, next, featureLevel, rules, suspended);
+                settings, nextUnmeasuredKey, layerChecksActivated, next, featureLevel, rules, suspended, confirmsAll);
     }
 
     public StoredSettings withSuspended(List<JarVersion> next) {
-        return new StoredSettings(settings, nextUnmeasuredKey, layerChecksActivated, jars, featureLevel, rules, next);
+        return new StoredSettings(settings, nextUnmeasuredKey, layerChecksActivated, jars, featureLevel, rules, next, confirmsAll);
     }
 
     public StoredSettings withRules(String service, JarRules chosen) {
         Map<String, JarRules> next = new TreeMap<>(rules);
         next.put(service, chosen);
         return new StoredSettings(
-                settings, nextUnmeasuredKey, layerChecksActivated, jars, featureLevel, next, suspended);
+                settings, nextUnmeasuredKey, layerChecksActivated, jars, featureLevel, next, suspended, confirmsAll);
     }
 
     /** Returns whether a quorum confirms the outcomes of a service. A retirement or suspension does not change that. */
@@ -130,9 +139,9 @@ public record StoredSettings(
         return own != null && own.confirmsOutcomes();
     }
 
-    /** Returns whether an active jar requires the confirmation of outcomes. */
+    /** Returns whether the cluster's setting or an active jar requires the confirmation of outcomes. */
     public boolean confirmsOutcomes() {
-        return jars.stream().anyMatch(jar -> !jar.isRetired() && confirmsOutcomes(jar.service()));
+        return confirmsAll || jars.stream().anyMatch(jar -> !jar.isRetired() && confirmsOutcomes(jar.service()));
     }
 
     /**
@@ -142,17 +151,50 @@ public record StoredSettings(
      * <p>If jars are active and none of them confirms outcomes, replicas compare their states only at checkpoints. A
      * non-deterministic jar may thus have made the states differ since the last one. The new jar would then start from
      * different states, and its confirmed outcomes would guarantee nothing. A stable checkpoint proves that a quorum
-     * starts from the same state.
+     * starts from the same state. From level 7 on, this also applies without jars, because an embedded service may be running.
      */
     public boolean needsCheckpointBeforeJarChange() {
-        return !jars.isEmpty()
-                && Feature.JAR_CHANGE_CHECKPOINTS.isActiveAt(featureLevel)
-                && !confirmsOutcomes()
-                && !jars.stream().allMatch(JarVersion::isRetired);
+        return !confirmsOutcomes()
+                && (Feature.CONFIRMED_SERVICES.isActiveAt(featureLevel)
+                        || (Feature.JAR_CHANGE_CHECKPOINTS.isActiveAt(featureLevel)
+                                && !jars.stream().allMatch(JarVersion::isRetired)));
+    }
+
+    /**
+     * Returns whether an approved change may start a chain of outcomes. Its batch is then chained, and waits for any checkpoint
+     * that {@link #needsCheckpointBeforeJarChange} requires. From level 7 on, a change that is certain to fail does neither, so
+     * an administrator cannot delay the cluster by resubmitting it (rule: no checkpoint for an outdated change).
+     */
+    public boolean mayStartChain(Action action) {
+        if (action instanceof Action.ChangeJar change) {
+            return !Feature.EXACT_VERDICTS.isActiveAt(featureLevel) || (change.confirmsOutcomes() && !isOutdated(change));
+        }
+        return action.equals(OutcomeConfirmation.ACTIVATION) && Feature.CONFIRMED_SERVICES.isActiveAt(featureLevel);
+    }
+
+    private boolean isOutdated(Action.ChangeJar change) {
+        return JarVersion.find(jars, change.next().service())
+                .map(now -> now.version() != change.previousVersion() || !now.digest().equals(change.replaced()) || now.equals(change.next()))
+                .orElse(!change.replaced().equals(Digest.ZERO));
+    }
+
+    /** Returns these settings with the {@link OutcomeConfirmation}, and at least the level that it needs. */
+    public StoredSettings confirmingAll() {
+        return new StoredSettings(settings, nextUnmeasuredKey, layerChecksActivated, jars, featureLevel, rules, suspended, true)
+                .withLevelAtLeast(Feature.CONFIRMED_SERVICES.level());
+    }
+
+    /**
+     * Returns the settings with which a restored cluster or a successor continues. It confirms all outcomes unless the old
+     * cluster's founders have excluded embedded services. A successor of an earlier generation must keep its initial state.
+     */
+    public StoredSettings inherit(Digest oldId, Digest newId) {
+        boolean startsConfirming = Feature.CONFIRMED_SERVICES.isInitialIn(newId) && ClusterIds.initialServices(oldId).embedded();
+        return (startsConfirming ? confirmingAll() : this).withoutSize();
     }
 
     public StoredSettings withLayerChecks() {
-        return new StoredSettings(settings, nextUnmeasuredKey, true, jars, featureLevel, rules, suspended);
+        return new StoredSettings(settings, nextUnmeasuredKey, true, jars, featureLevel, rules, suspended, confirmsAll);
     }
 
     public StoredSettings withLevelAtLeast(int level) {
@@ -163,7 +205,7 @@ public record StoredSettings(
                 jars,
                 Math.max(featureLevel, level),
                 rules,
-                suspended);
+                suspended, confirmsAll);
     }
 
     /** Returns whether the level differs from that of a state without one. */
@@ -185,7 +227,7 @@ public record StoredSettings(
                 jars,
                 featureLevel,
                 rules,
-                suspended);
+                suspended, confirmsAll);
     }
 
     /** Returns whether the size includes this key. */
@@ -206,11 +248,15 @@ public record StoredSettings(
         if (hasFeatureLevel()) {
             out.u32(featureLevel);
         }
-        for (JarVersion jar : rules.isEmpty() && suspended.isEmpty() ? List.<JarVersion>of() : jars) {
+        boolean listsSuspended = !suspended.isEmpty() || confirmsAll;
+        for (JarVersion jar : rules.isEmpty() && !listsSuspended ? List.<JarVersion>of() : jars) {
             Optional.ofNullable(rules.get(jar.service())).ifPresentOrElse(own -> own.put(out), () -> out.u8(0));
         }
-        if (!suspended.isEmpty()) {
+        if (listsSuspended) {
             JarVersion.putAll(out, suspended);
+        }
+        if (confirmsAll) {
+            out.bool(true);
         }
         return out.toBytes();
     }

@@ -1,5 +1,7 @@
 package io.pbft.replica.core.state;
 
+import java.util.function.Predicate;
+import io.pbft.protocol.governance.Action;
 import io.pbft.checkpoint.StateView;
 import io.pbft.protocol.message.Batch;
 import io.pbft.protocol.message.client.Request;
@@ -7,10 +9,10 @@ import io.pbft.replica.core.replicated.StoredSettings;
 import java.util.List;
 
 /**
- * Delays a batch that changes a service's jar until the state before that batch is a stable checkpoint
- * (rule: checkpoint before a jar change). See spec/outcomes.md. Not thread-safe.
+ * Delays a batch that changes a service's jar, or turns on the confirmation of all outcomes, until the state before that
+ * batch is a stable checkpoint (rule: checkpoint before a jar change). See spec/outcomes.md. Not thread-safe.
  *
- * <p>The barrier applies while none of the active jars confirms its outcomes. Replicas then compare their states only
+ * <p>The barrier applies while the cluster does not confirm outcomes. Replicas then compare their states only
  * at checkpoints, so the states may have diverged unnoticed. If the new jar confirms outcomes, a replica signs a later
  * checkpoint only after a quorum has computed the same outcomes, which diverged replicas may never do. No signed state
  * would contain the writes since the previous checkpoint, and a repair would lose them.
@@ -27,6 +29,9 @@ public final class JarChangeBarrier {
      */
     private long enabledSeq = -1;
 
+    /** Selects the changes that must wait after {@link #enabledSeq}. */
+    private Predicate<Action> mustWait = action -> false;
+
     /** The sequence number of the last batch that the barrier has stopped, or 0. */
     private long changeSeq;
 
@@ -35,15 +40,18 @@ public final class JarChangeBarrier {
     }
 
     public void load(long seq, List<StateView.Entry> system) {
-        boolean isEnabled = system.stream()
-                .filter(entry -> entry.key().equals(StoredSettings.KEY))
-                .anyMatch(entry -> StoredSettings.decode(entry.value()).needsCheckpointBeforeJarChange());
-        enabledSeq = isEnabled ? seq : -1;
+        enabledSeq = -1;
         changeSeq = 0;
+        system.stream()
+                .filter(entry -> entry.key().equals(StoredSettings.KEY))
+                .map(entry -> StoredSettings.decode(entry.value()))
+                .filter(StoredSettings::needsCheckpointBeforeJarChange)
+                .forEach(settings -> enableAfter(seq, settings));
     }
 
-    public void enableAfter(long seq) {
+    public void enableAfter(long seq, StoredSettings settings) {
         enabledSeq = seq;
+        mustWait = settings::mayStartChain;
     }
 
     boolean isEnabled() {
@@ -53,7 +61,7 @@ public final class JarChangeBarrier {
     /** Examines the next committed batch, and returns true once if the current state needs a checkpoint before it. */
     public boolean onNextBatch(Batch batch) {
         long seq = state.lastExecuted() + 1;
-        if (!isEnabled() || changeSeq == seq || !changesJar(seq, batch)) {
+        if (!isEnabled() || changeSeq == seq || !hasChange(seq, batch)) {
             return false;
         }
         changeSeq = seq;
@@ -61,15 +69,15 @@ public final class JarChangeBarrier {
     }
 
     /**
-     * Returns whether the batch contains an approved change of a jar. Replayed and forged requests do not count,
+     * Returns whether the batch contains an approved change that must wait. Replayed and forged requests do not count,
      * because they change nothing. A faulty primary could otherwise add one to every batch, and make the cluster wait
      * for a checkpoint each time.
      */
-    private boolean changesJar(long seq, Batch batch) {
+    private boolean hasChange(long seq, Batch batch) {
         long timeMillis = Math.max(state.agreedTimeMillis(), batch.timeMillis());
         for (int i = 0; i < batch.requests().size(); i++) {
             Request request = batch.requests().get(i).statement();
-            if (state.registry.hasApprovedJarChange(seq, request, timeMillis)
+            if (state.registry.hasApprovedChange(seq, request, timeMillis, mustWait)
                     && state.registry.isSignedWithCurrentKey(seq, batch, i)
                     && !state.clientTable.isSettled(request)) {
                 return true;

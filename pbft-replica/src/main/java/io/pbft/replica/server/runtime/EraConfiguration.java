@@ -1,5 +1,6 @@
 package io.pbft.replica.server.runtime;
 
+import io.pbft.replica.server.config.EmbeddedServices;
 import io.pbft.checkpoint.store.StateStore;
 import io.pbft.crypto.Bytes;
 import io.pbft.crypto.Ed25519;
@@ -46,6 +47,7 @@ final class EraConfiguration {
 
     /** @param followsEra whether this era follows an earlier one in the same process */
     EraConfiguration(int id, ClusterConfig cluster, ReplicaFolder directory, StateMachine machine, boolean followsEra) {
+        EmbeddedServices.requireAllowed(id, cluster, directory, machine);
         this.services = JarServices.of(machine);
         services.requireCompatibleWithLastStart(directory);
         this.id = id;

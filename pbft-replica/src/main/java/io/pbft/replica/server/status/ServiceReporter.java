@@ -1,5 +1,6 @@
 package io.pbft.replica.server.status;
 
+import io.pbft.replica.server.config.EmbeddedServices;
 import io.pbft.checkpoint.State;
 import io.pbft.checkpoint.store.StateStore;
 import io.pbft.crypto.Digest;
@@ -213,6 +214,7 @@ public final class ServiceReporter {
                 conditions,
                 rules,
                 Services.find(machine).map(Services::classPathServiceNames).orElse(List.of()),
-                PLATFORM);
+                PLATFORM,
+                EmbeddedServices.existIn(machine));
     }
 }

@@ -1,5 +1,6 @@
 package io.pbft.replica.server.status;
 
+import io.pbft.protocol.membership.OutcomeConfirmation;
 import com.fasterxml.jackson.annotation.JsonIgnoreProperties;
 import io.pbft.protocol.ClusterConfig;
 import io.pbft.protocol.legacy.LayerChecks;
@@ -25,7 +26,8 @@ import java.util.TreeMap;
  * @param service the name of the service, or an empty string if it has none
  * @param releases the versions of that service in the build
  * @param services the versions of every versioned service in the build, by name; {@code service} is empty if there are
- *     several. It also lists the {@link FeatureLevel}, and in an older cluster the {@link LayerChecks}
+ *     several. It also lists the {@link FeatureLevel}, the {@link OutcomeConfirmation}, and in an older cluster the
+ *     {@link LayerChecks}
  * @param features the optional administrative operations that the build can execute
  */
 @JsonIgnoreProperties(ignoreUnknown = true)
@@ -62,6 +64,7 @@ public record Versions(
                 || status.events().getOrDefault(CoreEvent.ADMINISTRATORS_BEGAN.name(), 0L) > 0;
         Map<String, List<Integer>> services = new TreeMap<>(service.services());
         services.putIfAbsent(FeatureLevel.SERVICE, FeatureLevel.SUPPORTED);
+        services.putIfAbsent(OutcomeConfirmation.SERVICE, OutcomeConfirmation.VERSIONS);
         if (!Feature.LAYER_CHECKS.isInitialIn(cluster.clusterId())) {
             services.putIfAbsent(LayerChecks.SERVICE, LayerChecks.VERSIONS);
         }

@@ -360,7 +360,7 @@ class ProposalExecutorTest {
                 state.entrySet().stream()
                         .map(entry -> new StateView.Entry(entry.getKey(), entry.getValue()))
                         .toList(),
-                EraConfig.of(next));
+                EraConfig.of(next), next.clusterId());
         state.clear();
         inheritance.entries().forEach((key, value) -> value.ifPresent(present -> state.put(key, present)));
         first = next;

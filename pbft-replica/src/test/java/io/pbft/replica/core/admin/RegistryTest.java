@@ -3,6 +3,8 @@ package io.pbft.replica.core.admin;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import org.junit.jupiter.params.provider.CsvSource;
+import org.junit.jupiter.params.ParameterizedTest;
 import io.pbft.checkpoint.StateView;
 import io.pbft.crypto.Bytes;
 import io.pbft.crypto.Digest;
@@ -543,6 +545,24 @@ class RegistryTest {
             assertThatThrownBy(() -> world.verified(NodeId.replica(0), new BatchBody(batch)))
                     .hasMessageContaining("not signed by whom it names");
         }
+    }
+
+    @ParameterizedTest
+    @CsvSource({"6, DONE", "7, OUTDATED"})
+    void changeThatOnlyARotationInItsBatchApprovesIsRefusedFromLevel7(int level, AdminResult.Verdict verdict) {
+        Registration rotated = registration(ADMIN, key(world, "next"), GenesisRegistry.FIRST_CONFIGURATION_NUMBER);
+        Bytes rotate = new AdminOperation.ChangeRegistration(new Change(rotated, 10)
+                .approve(CoreHarness.CLUSTER, List.of(signer(world, "key " + ADMIN)))).encode();
+        Bytes limit = new AdminOperation.ChangeSettings(new SettingsChange(0, 1_000, Set.of(), 10)
+                .approve(CoreHarness.CLUSTER, List.of(signer(world, "next")))).encode();
+        Registry registry = registry(founders());
+        registry.setFeatureLevel(level);
+
+        assertThat(registry.admitToStateMachine(1, limit, 10)).isEmpty();
+        registry.executeAdminOperation(1, ADMIN, rotate, 10, 1_000);
+        Bytes result = registry.executeAdminOperation(1, ADMIN, limit, 10, 1_000).result();
+
+        assertThat(((AdminResult.ChangeResult) AdminResult.decode(result)).verdict()).isEqualTo(verdict);
     }
 
     @Test

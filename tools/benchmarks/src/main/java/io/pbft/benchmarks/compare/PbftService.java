@@ -73,7 +73,7 @@ public final class PbftService implements Service {
     /** Runs replica i at site i. */
     static PbftService startAcross(Hosts sites, Path directory, int clients) throws IOException, InterruptedException {
         List<String> init = new ArrayList<>(List.of("init", "--dir=" + directory, "--clients=" + clients));
-        init.add("--accept-risks");
+        init.addAll(List.of("--services=kv", "--accept-risks"));
         IntStream.range(0, REPLICAS).forEach(id -> init.add("--replica=" + sites.address(id)));
         if (Main.run(init.toArray(String[]::new)) != 0) {
             throw new IOException("Cannot create a cluster in " + directory);

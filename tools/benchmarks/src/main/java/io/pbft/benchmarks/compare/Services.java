@@ -14,6 +14,7 @@ public final class Services {
                 "init",
                 "--dir",
                 directory.toString(),
+                "--services=kv,zookeeper,etcd",
                 "--replicas",
                 Integer.toString(replicas),
                 "--clients",

@@ -19,8 +19,7 @@ import java.util.stream.Stream;
 record RegistryCluster(Path launcher, Path directory, int gatewayPort) {
     private static final List<String> FOUNDERS = List.of("acme", "birch", "cedar", "delta");
 
-    /** @param activation options with which the jar is activated after the genesis, or empty to pin it in the genesis */
-    void start(String activation) throws IOException, InterruptedException {
+    void start() throws IOException, InterruptedException {
         Path build = launcher.resolveSibling("examples/registry/build");
         if (new ProcessBuilder(build.toString(), "1", directory + "/registry.jar")
                         .inheritIO()
@@ -29,7 +28,7 @@ record RegistryCluster(Path launcher, Path directory, int gatewayPort) {
                 != 0) {
             throw new IOException(build + " failed, see above");
         }
-        found("@registry.jar", activation, launcher);
+        found("@registry.jar", launcher);
         addClient("client-0", "assets#");
         addClient("client-1", "assets#");
         serve(launcher, "gateway", "gateway --dir @client-1 --listen 127.0.0.1:" + gatewayPort, "listens on");
@@ -37,7 +36,7 @@ record RegistryCluster(Path launcher, Path directory, int gatewayPort) {
 
     /** Starts a bank without a gateway. Replicas 1 and 3 use the given launcher, so every quorum includes both builds. */
     void start(Bank bank, Path oddLauncher) throws IOException, InterruptedException {
-        found("@" + bank.writeJar(directory).getFileName(), "", oddLauncher);
+        found("@" + bank.writeJar(directory).getFileName(), oddLauncher);
         addClient("client-0", "accounts#");
     }
 
@@ -51,23 +50,18 @@ record RegistryCluster(Path launcher, Path directory, int gatewayPort) {
         return run("status --dir @client-0");
     }
 
-    private void found(String jar, String activation, Path oddLauncher) throws IOException, InterruptedException {
+    private void found(String jar, Path oddLauncher) throws IOException, InterruptedException {
         for (String org : FOUNDERS) {
             int port = Ports.reserveConsecutive(1).get(0);
             save(org + ".org", "org create --dir @" + org + " --name " + org + " --replica 127.0.0.1:" + port);
         }
-        String pinned = activation.isEmpty() ? " --service " + jar : "";
-        save("genesis", "genesis build --threshold 3 --parameter ledger=1" + pinned + files(".org"));
-        String genesis = approve("genesis", "genesis", "");
+        save("genesis", "genesis build --threshold 3 --parameter ledger=1 --service " + jar + files(".org"));
+        String genesis = approve("genesis", "genesis");
         for (String org : FOUNDERS) {
             run("genesis install --dir @" + org + genesis);
             int id = FOUNDERS.indexOf(org);
             String replica = "replica --dir @" + org + " --id " + id + " --service " + jar;
             serve(id % 2 == 0 ? launcher : oddLauncher, org, replica, " serves");
-        }
-        if (!activation.isEmpty()) {
-            run("service activate --accept-risks --dir @acme " + jar + " --propose @activate " + activation);
-            run("proposal submit --accept-risks --dir @acme" + approve("proposal", "activate", " --accept-risks"));
         }
     }
 
@@ -75,14 +69,14 @@ record RegistryCluster(Path launcher, Path directory, int gatewayPort) {
         run("genesis install --dir @" + client + " @genesis" + files(".genesis"));
         save("key", "key generate --dir @" + client);
         run("client add --dir @acme --public-key @key --prefix " + prefix + " --quota 1GiB --propose @add-" + client);
-        run("proposal submit --dir @acme" + approve("proposal", "add-" + client, ""));
+        run("proposal submit --dir @acme" + approve("proposal", "add-" + client));
         run("key install --dir @" + client + " " + client);
     }
 
     /** Returns the arguments that name the file and its approvals. */
-    private String approve(String kind, String file, String options) throws IOException {
+    private String approve(String kind, String file) throws IOException {
         for (String org : FOUNDERS) {
-            save(org + "." + file, kind + " approve --dir @" + org + " @" + file + options);
+            save(org + "." + file, kind + " approve --dir @" + org + " @" + file);
         }
         return " @" + file + files("." + file);
     }

@@ -49,9 +49,6 @@ public final class RegistryCommand implements Callable<Integer> {
             description = "Compare only the transfers with those of this release.")
     private @Nullable Path baseline;
 
-    @Option(names = "--unconfirmed", description = "Compare only the transfers with those under --no-confirm-outcomes.")
-    private boolean unconfirmed;
-
     @Option(names = "--gateway-only", description = "Compare only the gateway's transfers with those from Java.")
     private boolean gatewayOnly;
 
@@ -125,9 +122,9 @@ public final class RegistryCommand implements Callable<Integer> {
             return new Verdict(
                     false, "--rounds and --turn-millis must be at least 1, and --warm-up-rounds at least 0.");
         }
-        if (bank == null ? singleThread || mixed : unconfirmed || gatewayOnly) {
+        if (bank == null ? singleThread || mixed : gatewayOnly) {
             return new Verdict(
-                    false, "--single-thread and --mixed need --bank, and --unconfirmed and --gateway-only exclude it.");
+                    false, "--single-thread and --mixed need --bank, and --gateway-only excludes it.");
         }
         if (mixed && (baseline == null || singleThread)) {
             return new Verdict(false, "--mixed needs --baseline, and excludes --single-thread.");
@@ -142,14 +139,11 @@ public final class RegistryCommand implements Callable<Integer> {
             return baseline == null || mixed ? measureBank(bank, other, launcher) : compareBanks(bank, launcher, other);
         }
         RegistryCluster cluster = newCluster(launcher, directory);
-        cluster.start("");
+        cluster.start();
         try (PbftClient client = connect(cluster)) {
             Writes java = Writes.fromJava(client);
             if (baseline != null) {
-                return compareClusters(java, baseline.toAbsolutePath().resolve("pbft"), "", BASELINE_RATIO_MIN);
-            }
-            if (unconfirmed) {
-                return compareClusters(java, cluster.launcher(), "--no-confirm-outcomes", 0);
+                return compareClusters(java, baseline.toAbsolutePath().resolve("pbft"), BASELINE_RATIO_MIN);
             }
             Writes gateway = Writes.throughGateway(cluster.gatewayPort(), cluster.gatewayToken());
             List<Verdict> verdicts = new ArrayList<>();
@@ -220,10 +214,10 @@ public final class RegistryCommand implements Callable<Integer> {
         return Verdict.all("the ratios of the rates", verdicts);
     }
 
-    private Verdict compareClusters(Writes tested, Path launcher, String activation, double ratioMin)
+    private Verdict compareClusters(Writes tested, Path launcher, double ratioMin)
             throws IOException, InterruptedException {
         RegistryCluster other = newCluster(launcher, directory.resolve("baseline"));
-        other.start(activation);
+        other.start();
         try (PbftClient client = connect(other)) {
             Pair pair = new Pair(
                     AGAINST_BASELINE, tested.transfer(), Writes.fromJava(client).transfer());

@@ -80,8 +80,16 @@ final class ConsortiumUpgrade {
     /** Runs after the audit, because a released build cannot replay the ledger past the activation of a newer level. */
     private void activateFeatures(boolean raiseLevel) throws Exception {
         if (raiseLevel) {
-            submit(today, propose(today, "features", "upgrade activate --service pbft-features=" + FEATURE_LEVEL));
-            step("feature level activated");
+            String features = propose(today, "features", "upgrade activate --latest");
+            // The primary crashes directly before the activation, and must later catch up across it.
+            int primary = (int) (number(status(0), "view") % REPLICAS);
+            processes.kill(primary);
+            submit(today, features);
+            processes.step("feature level activated without replica " + primary);
+            processes.restart(primary);
+            step("replica " + primary + " restarted");
+            String latest = pbft(today, "upgrade activate --latest --dry-run --json --dir @acme");
+            require(field(latest, "upToDate").equals("true"), "the cluster lacks the newest level: " + latest);
         }
         submit(today, propose(today, "confirming", "service activate @jars/registry-3.jar"));
         step("jar with confirmed outcomes activated");

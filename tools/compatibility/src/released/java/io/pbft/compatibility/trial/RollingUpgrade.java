@@ -12,8 +12,9 @@ import java.util.regex.Pattern;
 
 /**
  * Upgrades a cluster of real processes from the previous release to the current build, one replica at a time, and then activates
- * the newest feature level if the release lacks it. A client of each build keeps working throughout. The trial fails if an
- * operation is rejected, lost or executed twice. {@link ConsortiumUpgrade} follows, which {@code --consortium} runs alone.
+ * the newest feature level if the release lacks it, while single replicas crash. A client of each build keeps working throughout.
+ * The trial fails if an operation is rejected, lost or executed twice.
+ * {@link ConsortiumUpgrade} follows, which {@code --consortium} runs alone.
  *
  * <p>Run it from the root of a clone that has the released commit in its history:
  *
@@ -111,8 +112,8 @@ final class RollingUpgrade {
         }
         String dir = cluster.toString();
         if (HAS_NEW_LEVEL) {
-            String level = "pbft-features=" + ConsortiumUpgrade.FEATURE_LEVEL;
-            System.out.println(processes.command(today, "upgrade", "activate", "--dir", dir, "--service", level));
+            activateAndCrash("--latest", 0);
+            activateAndCrash("--service=pbft-outcomes=2", 1);
         }
         System.out.println(processes.command(today, "limit", "--dir", dir, "1GiB"));
         processes.step("size limit set at the newest feature level");
@@ -120,6 +121,14 @@ final class RollingUpgrade {
         processes.endLoad(cluster, 2);
         checkReleasedCommand();
         System.out.println("released command: " + processes.command(released, "client", "add", "--dir", dir));
+    }
+
+    /** Without a charter, an activation needs every replica. The crash follows it, so the replica must recover across it. */
+    private void activateAndCrash(String option, int id) throws Exception {
+        System.out.println(processes.command(today, "upgrade", "activate", "--dir", cluster.toString(), option));
+        processes.kill(id);
+        processes.step("replica " + id + " killed after " + option);
+        processes.restart(id);
     }
 
     /** Checks that the current command distinguishes the builds. */

@@ -174,8 +174,18 @@ final class UpgradeProcesses implements AutoCloseable {
 
     /** Restarts a replica with the current build, and waits until it is ready. */
     void upgrade(int id) throws Exception {
+        replicas.get(id).process().destroy();
+        restart(id);
+    }
+
+    /** Ends a replica as a crash would. */
+    void kill(int id) throws InterruptedException {
+        replicas.get(id).process().destroyForcibly().waitFor();
+    }
+
+    /** Starts a replica with the current build once its process has ended, and waits until it is ready. */
+    void restart(int id) throws Exception {
         Replica before = replicas.get(id);
-        before.process().destroy();
         before.process().waitFor();
         startReplica(id, today, before.dir(), before.options().toArray(String[]::new));
         awaitReady(id);

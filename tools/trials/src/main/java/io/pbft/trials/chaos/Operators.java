@@ -105,7 +105,7 @@ final class Operators {
         }
         int interval = settings.schedule().checkpointInterval;
         // A small event log reaches its limit before the growth check starts.
-        String build = "genesis build --accept-risks --threshold " + THRESHOLD
+        String build = "genesis build --accept-risks --services kv,etcd --threshold " + THRESHOLD
                 + " --parameter ledger=1 --parameter eventBytesMax=1048576" + " --parameter checkpointInterval="
                 + interval + " --parameter window=" + 4 * interval;
         List<?> jars =
