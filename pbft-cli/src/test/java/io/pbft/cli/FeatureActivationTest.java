@@ -112,6 +112,19 @@ class FeatureActivationTest {
         Eventually.holds("the note ends", () -> !run("status", "--dir", dir).contains("no work limits"));
     }
 
+    @Test
+    void guardingAnEmbeddedServiceIsARiskForRestrictedClients() throws IOException {
+        createClusterOfRelease050();
+        replicas.startFour(dir, KvStateMachine::new);
+        replicas.awaitEra(0);
+        run("client", "add", "--dir", dir, "--prefix", "a/");
+
+        assertThat(activate(6).exit()).isZero();
+        assertThat(activate(7).err()).contains("restricted clients [1]", "checksPermissions");
+        assertThat(CommandRun.of("upgrade", "activate", "--dir", dir, "--latest").err()).contains("restricted clients [1]");
+        run("upgrade", "activate", "--dir", dir, "--service", "pbft-features=7", "--accept-risks");
+    }
+
     private void createClusterOfRelease050() throws IOException {
         String id = NewCluster.local(4).in(dir).clusterId().toHex();
         Path file = dir.resolve("cluster.json");

@@ -1,5 +1,6 @@
 package io.pbft.replica;
 
+import io.pbft.replica.service.Permissions;
 import io.pbft.checkpoint.ServiceTimers;
 import io.pbft.checkpoint.SizeLimit;
 import io.pbft.checkpoint.State;
@@ -113,13 +114,13 @@ public final class Releases implements StateMachine {
             // Even a read stores the version, and the size limit must not reject reads.
             state.sizeLimit().chargeTo(SizeLimit.NO_CLIENT, () -> storeVersion(releases.firstKey(), state));
         }
-        return release(activeVersion(state)).machine().apply(operation, new ApplicationState(state, state));
+        return Permissions.enforce(release(activeVersion(state)).machine(), operation).apply(operation, new ApplicationState(state, state));
     }
 
     @Override
     public Bytes query(Operation operation, StateView state) {
         int version = isNewWithoutVersion1(state) ? releases.firstKey() : activeVersion(state);
-        return release(version).machine().query(operation, new ApplicationState(state, null));
+        return Permissions.enforce(release(version).machine(), operation).query(operation, new ApplicationState(state, null));
     }
 
     @Override

@@ -20,6 +20,8 @@ import java.util.List;
  * messages differ between Java versions. An {@link Error} halts the replica, and so does an exception that wraps a
  * {@link VirtualMachineError}. Never catch a stack overflow, because it may not occur on the other replicas.
  *
+ * <p>The replica enforces the permissions of clients, as described for {@link #checksPermissions}.
+ *
  * <p>The replica calls the state machine from one thread at a time.
  */
 public interface StateMachine {
@@ -40,5 +42,16 @@ public interface StateMachine {
      */
     default List<VersionedService> versionedServices() {
         return List.of();
+    }
+
+    /**
+     * Returns whether this state machine interprets {@link Operation#rights()} itself. Otherwise, from feature level 7 on, the
+     * replica wraps it in a {@link io.pbft.replica.service.Guard}, which passes the operations of a read-only client to {@link
+     * #query} and rejects the keys outside a client's prefixes. The result must be constant.
+     *
+     * <p>The default is true only for a {@link Releases} and the layers around one, because it guards each of its versions.
+     */
+    default boolean checksPermissions() {
+        return !versionedServices().isEmpty();
     }
 }

@@ -1,5 +1,7 @@
 package io.pbft.audit.determinism;
 
+import io.pbft.support.jar.ServiceFiles;
+import io.pbft.support.CliException;
 import io.pbft.protocol.membership.FeatureLevel;
 import io.pbft.replica.host.HostedJar;
 import io.pbft.replica.host.environment.JarEnvironment;
@@ -69,8 +71,12 @@ public final class JarScan {
         boolean pinned = PinnedJar.isPinned(file);
         try (JarFile jar = new JarFile(file.toFile(), false, ZipFile.OPEN_READ, Runtime.Version.parse("17"))) {
             List<String> general = new ArrayList<>(pinned ? LoadingScan.ofEntries(jar) : List.of());
-            if (pinned && HostedJar.load(file).hasUnversionedMigration()) {
-                general.add(UNVERSIONED_MIGRATION);
+            if (pinned) {
+                HostedJar hosted = HostedJar.load(file);
+                if (hosted.hasUnversionedMigration()) {
+                    general.add(UNVERSIONED_MIGRATION);
+                }
+                hosted.forbiddenLink(level).ifPresent(general::add);
             }
             byClass.put("", general);
             Deque<String> pending = new ArrayDeque<>();
@@ -142,8 +148,18 @@ public final class JarScan {
         print(file, warnings(file, level), err);
     }
 
+    /** Fails for a jar that replicas would refuse. The jar of a new cluster has no activation in which they could. */
+    private static void requireLinkable(Path file, int level) {
+        if (PinnedJar.isPinned(file)) {
+            ServiceFiles.readPinned(file).forbiddenLink(level).ifPresent(reason -> {
+                throw CliException.failed(TerminalText.escapeLine("cannot use " + file + ", because " + reason));
+            });
+        }
+    }
+
     /** Returns the warnings that need a confirmation before an activation at this feature level, and prints the rest. */
     public static List<String> review(Path file, int level, PrintWriter err) {
+        requireLinkable(file, level);
         Set<String> risks = new LinkedHashSet<>();
         List<String> all = scan(file, level, risks);
         print(

@@ -93,7 +93,7 @@ public final class InMemoryState implements State {
     }
 
     private StateMachine limited(StateMachine machine) {
-        return limits.isEmpty() || machine instanceof JarMachine ? machine : new JarMachine(machine, rules());
+        return machine instanceof JarMachine ? machine : new JarMachine(machine, limits.isEmpty() ? null : rules(), null, null);
     }
 
     private StateMachine machineOf(TypedService service) {

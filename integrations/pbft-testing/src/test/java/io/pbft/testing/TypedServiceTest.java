@@ -183,7 +183,7 @@ class TypedServiceTest {
                 .hasMessage("[NOT_A_QUERY] Write is a command, so a client that may only read cannot send it.");
         assertThatThrownBy(() ->
                         state.apply(notes.create(), write.withRights(new Rights(false, List.of(Bytes.utf8("x"))))))
-                .hasMessageStartingWith("[REJECTED] client 0 may not use keys");
+                .hasMessageStartingWith("[NOT_PERMITTED] client 0 may not use these keys.");
         assertThatThrownBy(() -> state.apply(notes.create(), json("{\"type\":\"Write\",\"text\":\"\"}")))
                 .hasMessage("[EMPTY] a note needs text");
         assertThatThrownBy(() -> state.apply(notes.create(), json("{\"type\":\"Note\"}")))

@@ -4,6 +4,7 @@ import io.pbft.replica.server.status.HealthReport;
 import java.util.function.Predicate;
 import java.util.Map;
 import io.pbft.protocol.membership.OutcomeConfirmation;
+import io.pbft.client.admin.internal.DataRisks;
 import com.fasterxml.jackson.databind.node.ArrayNode;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import io.pbft.cli.governance.ProposeOptions;
@@ -115,6 +116,7 @@ final class LatestUpgrade {
         int active = Feature.ETCD_AND_GUESTS.isInitialIn(cluster.clusterId()) ? Math.max(stored, lowest) : stored;
         if (lowest <= active && active < latest) {
             activation.activate(latest, true);
+            risks.addAll(new DataRisks(session).ofActivation(service, latest));
             Action action = new Action.ActivateService(service, stored, latest);
             changes.add(new Change(service, active, latest, effect, action, () -> activation.activate(latest, false)));
         }

@@ -1,5 +1,7 @@
 package io.pbft.cli.admin;
 
+import io.pbft.cli.support.RiskOptions;
+import io.pbft.client.admin.internal.DataRisks;
 import io.pbft.cli.cluster.ClusterDirectory;
 import io.pbft.cli.cluster.StatusCollector;
 import io.pbft.cli.service.WorkLimitOptions;
@@ -42,7 +44,7 @@ final class ServiceUpgrade {
      *
      * @return the previously active version
      */
-    int run(ClusterDirectory directory, List<Path> admins, boolean dryRun) {
+    int run(ClusterDirectory directory, List<Path> admins, boolean dryRun, RiskOptions risks) {
         ClusterConfig cluster = StatusCollector.currentConfig(directory);
         Map<Integer, ReplicaSummary> summaries = new TreeMap<>();
         Map<Integer, String> problems = new TreeMap<>();
@@ -60,6 +62,7 @@ final class ServiceUpgrade {
             }
         }
         try (AdminSession session = AdminOptions.connect(directory, admins)) {
+            risks.confirm(new DataRisks(session).ofActivation(service, version));
             return new ServiceActivation(session, service, cluster, summaries, problems).activate(version, dryRun);
         }
     }

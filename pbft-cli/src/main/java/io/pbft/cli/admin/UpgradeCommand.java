@@ -144,7 +144,7 @@ public final class UpgradeCommand extends CommandGroup {
         }
 
         private Integer activateServiceVersion(ClusterDirectory directory, ServiceUpgrade upgrade) {
-            int before = upgrade.run(directory, options.keyFiles(), options.dryRun());
+            int before = upgrade.run(directory, options.keyFiles(), options.dryRun(), proposal.risks());
             PrintWriter out = spec.commandLine().getOut();
             if (options.json()) {
                 ObjectNode document = Json.object();

@@ -68,6 +68,7 @@ record OnlineReview(AdminClient admin, ClusterConfig cluster, OrganizationDirect
             return risks;
         }
         risks.addAll(heapRisks(proposal));
+        risks.addAll(admin.activationRisks(proposal));
         for (Action action : proposal.actions()) {
             if (action instanceof Action.SetReplicaKey set && lacksKey(set)) {
                 risks.add("Replica " + set.id() + " does not report the new key as its next key, and stops without it."

@@ -155,6 +155,7 @@ public final class ProposeOptions {
             OnlineReview online = new OnlineReview(admin, cluster, own());
             printReview(proposal, cluster, online.currentConfig(proposal));
             risks.confirm(online.heapRisks(proposal));
+            risks.confirm(admin.activationRisks(proposal));
             PrintWriter err = spec.commandLine().getErr();
             CancellationReview.cancelledBy(admin, proposal)
                     .ifPresent(waiting -> CancellationReview.confirm(waiting, proposal, cluster, risks, err));

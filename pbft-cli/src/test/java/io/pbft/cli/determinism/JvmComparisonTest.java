@@ -216,8 +216,10 @@ public class JvmComparisonTest {
 
     @Test
     void simulationFailsForASetInALaterPinnedJar() throws IOException {
+        // The providers come from the class path, so that Set.of is not replaced. Level 7 refuses such a jar.
         CommandRun run = CommandRun.of(
                 "sim",
+                "--feature-level=6",
                 "--service",
                 pinned(Probe.class, 1),
                 "--service",

@@ -40,10 +40,7 @@ public class SimulatedRolloutTest {
     }
 
     private Path jar(int version, Class<?> provider) throws IOException {
-        String manifest = "Manifest-Version: 1.0\nPbft-Service: echo\nPbft-Service-Version: " + version + "\n";
-        return TestJars.write(
-                temp.resolve("echo-" + version + ".jar"),
-                Map.of(JarFile.MANIFEST_NAME, manifest, TestJars.PROVIDERS, provider.getName()));
+        return TestJars.pinnedFirst(temp.resolve("echo-" + version + ".jar"), provider, version);
     }
 
     @Test
@@ -74,12 +71,7 @@ public class SimulatedRolloutTest {
 
     @Test
     void warningsOfTheScanDoNotFailASimulation() throws IOException {
-        String entry = ReadsTheEnvironment.class.getName().replace('.', '/') + ".class";
-        try (FileSystem jar = FileSystems.newFileSystem(jar(1, ReadsTheEnvironment.class));
-                InputStream code = getClass().getResourceAsStream("/" + entry)) {
-            Files.createDirectories(jar.getPath(entry).getParent());
-            Files.copy(code, jar.getPath(entry));
-        }
+        jar(1, ReadsTheEnvironment.class);
 
         CommandRun run = CommandRun.of("sim", "--service", temp, "--ops", 4);
 

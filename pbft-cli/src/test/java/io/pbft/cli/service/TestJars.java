@@ -1,5 +1,6 @@
 package io.pbft.cli.service;
 
+import java.util.List;
 import io.pbft.checkpoint.State;
 import io.pbft.checkpoint.StateView;
 import io.pbft.crypto.Bytes;
@@ -63,12 +64,25 @@ public final class TestJars {
         Map<String, String> entries = pinnedEntries(provider, version, "");
         entries.put(JarFile.MANIFEST_NAME, manifest(service, version));
         for (Class<?> nested : provider.getDeclaredClasses()) {
-            String name = nested.getName().replace('.', '/') + ".class";
-            try (InputStream code = nested.getResourceAsStream("/" + name)) {
-                entries.put(name, new String(code.readAllBytes(), StandardCharsets.ISO_8859_1));
-            }
+            addClass(entries, nested);
         }
         return write(directory.resolve(provider.getSimpleName() + version + ".jar"), entries);
+    }
+
+    /** Writes a pinned jar with {@link First} or a direct subclass, and the classes that it needs. */
+    static Path pinnedFirst(Path file, Class<?> provider, int version) throws IOException {
+        Map<String, String> entries = new TreeMap<>(Map.of(JarFile.MANIFEST_NAME, manifest("echo", version), PROVIDERS, provider.getName()));
+        for (Class<?> type : List.of(provider, First.class, Echo.class, TestJars.class)) {
+            addClass(entries, type);
+        }
+        return write(file, entries);
+    }
+
+    private static void addClass(Map<String, String> entries, Class<?> type) throws IOException {
+        String name = type.getName().replace('.', '/') + ".class";
+        try (InputStream code = type.getResourceAsStream("/" + name)) {
+            entries.put(name, new String(code.readAllBytes(), StandardCharsets.ISO_8859_1));
+        }
     }
 
     static Map<String, String> pinnedEntries(int version, String answer) throws IOException {

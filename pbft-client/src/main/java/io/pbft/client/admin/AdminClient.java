@@ -181,6 +181,7 @@ public final class AdminClient implements AutoCloseable {
      * reachable and have all versions up to the requested one installed.
      */
     public void activateService(String service, int version) {
+        requireAccepted(() -> new DataRisks(connection).ofActivation(service, version));
         new ServiceActivation(connection, service).activate(version, false);
     }
 
@@ -432,6 +433,13 @@ public final class AdminClient implements AutoCloseable {
     @SuppressWarnings("exports")
     public List<String> removalRisks(ClusterConfig cluster, List<Integer> leaving, Consumer<String> notes) {
         return new DataRisks(connection).ofRemoval(cluster, leaving, notes);
+    }
+
+    /** Internal. Returns the risks of the feature level that a proposal activates. */
+    @ApiStatus.Internal
+    @SuppressWarnings("exports")
+    public List<String> activationRisks(Proposal proposal) {
+        return new DataRisks(connection).ofActivations(proposal);
     }
 
     private void requireAccepted(Supplier<List<String>> check) {

@@ -1,5 +1,7 @@
 package io.pbft.replica.driver;
 
+import io.pbft.replica.host.limits.HostContext;
+import io.pbft.replica.service.Permissions;
 import io.pbft.checkpoint.SizeLimit;
 import io.pbft.checkpoint.State;
 import io.pbft.checkpoint.StateView;
@@ -417,7 +419,7 @@ final class OperationRunner {
         OperationView view = openView(operation.client(), events);
         Input.Result result = runCatching(OperationFailure.Kind.OPERATION, operation.client(), () -> {
             requireAvailable(operation);
-            return view.sizeLimit().enforce(() -> stateMachine.apply(operation, withTimers(view, operation.client())));
+            return view.sizeLimit().enforce(() -> Permissions.enforce(stateMachine, operation).apply(operation, withTimers(view, operation.client())));
         });
         CallWork.ofThisThread().addAgreed(result.content().size() / RESULT_BYTES_PER_STEP);
         if (!budgetMeter.tryCharge(operation.client(), result.content().size())) {
@@ -518,7 +520,7 @@ final class OperationRunner {
         view.readFrom(state);
         Input.Result result = runCatching(OperationFailure.Kind.QUERY, query.client(), () -> {
             requireAvailable(operation);
-            return stateMachine.query(operation, withTimers(view, query.client()));
+            return Permissions.enforce(stateMachine, operation).query(operation, withTimers(view, query.client()));
         });
         view.end(result.outcome() == Outcome.EXECUTED);
         return result;
@@ -527,7 +529,7 @@ final class OperationRunner {
     private Input.Result runCatching(OperationFailure.Kind kind, int client, Supplier<Bytes> application) {
         CallWork.ofThisThread().setHasBudget(settings.isActive(Feature.BATCH_BUDGET));
         try {
-            Bytes result = OperationView.requireResultWithinLimit(application.get());
+            Bytes result = OperationView.requireResultWithinLimit(HostContext.runGuarding(settings.isActive(Feature.GUARDED_SERVICES), application));
             // Copy the result, because it is retained until the client acknowledges it and may outlive the batch.
             return new Input.Result(Outcome.EXECUTED, result.compact());
         } catch (Releases.MissingReleaseError e) {

@@ -1,5 +1,7 @@
 package io.pbft.replica.host;
 
+import io.pbft.protocol.service.rules.JarBehavior;
+import java.util.function.Function;
 import io.pbft.replica.host.environment.JarEnvironment;
 import io.pbft.replica.host.limits.AgreedCode;
 import io.pbft.replica.host.limits.Instrumenter;
@@ -17,7 +19,13 @@ final class ClassPathLoader extends ClassLoader {
     ClassPathLoader(Class<?> provider, int level) {
         super("pinned-jar", provider.getClassLoader());
         this.level = level;
-        agreedCode = new AgreedCode(provider.getName(), name -> JarClassLoader.isSupplied(name) ? null : read(name));
+        Function<String, byte @Nullable []> own = name -> JarClassLoader.isSupplied(name) ? null : read(name);
+        if (JarBehavior.CHECKED_LINKS.appliesAt(level)) {
+            JarLinks.findViolation(provider.getName(), own).ifPresent(reason -> {
+                throw new IllegalStateException("A replica would refuse this jar, because " + reason);
+            });
+        }
+        agreedCode = new AgreedCode(provider.getName(), own);
         environment = new JarEnvironment(provider.getName(), level);
         clearAssertionStatus();
     }

@@ -1,5 +1,6 @@
 package io.pbft.replica.host;
 
+import io.pbft.protocol.service.rules.JarBehavior;
 import io.pbft.crypto.Bytes;
 import io.pbft.crypto.Digest;
 import io.pbft.protocol.check.MachineErrors;
@@ -299,6 +300,23 @@ public final class HostedJar extends PinnedJar {
                         && !isSupplied(entry.getKey().replace('/', '.')))
                 .flatMap(entry -> api.firstUse(entry.getValue(), new JarClasses(entries)).stream())
                 .min(Comparator.naturalOrder());
+    }
+
+    /** Returns the reason why an activation at this feature level refuses the classes that the jar links to, if it does. */
+    public Optional<String> forbiddenLink(int level) {
+        if (!JarBehavior.CHECKED_LINKS.appliesAt(level)) {
+            return Optional.empty();
+        }
+        Map<String, byte[]> loaded;
+        try {
+            loaded = new JarContent(entries).entries();
+        } catch (IllegalStateException unloadable) {
+            return Optional.ofNullable(unloadable.getMessage());
+        }
+        return providerNames(entries).stream()
+                .findFirst()
+                .flatMap(provider -> JarLinks.findViolation(
+                        provider, name -> JarClassLoader.isShared(name) ? null : loaded.get(JarClassLoader.entryName(name))));
     }
 
     /** Returns whether the provider overrides {@link ServiceProvider#migrate}, without running the jar's code. */

@@ -111,6 +111,11 @@ final class JarClassLoader extends ClassLoader {
                 || SHARED.matcher(className).matches();
     }
 
+    /** Returns whether pbft shares the class with a jar that has limits. Unlike {@link #isSupplied}, it ignores the JDK. */
+    static boolean isShared(String className) {
+        return SHARED.matcher(className).matches();
+    }
+
     private static String packageOf(String className) {
         return className.substring(0, Math.max(0, className.lastIndexOf('.')));
     }

@@ -1,5 +1,6 @@
 package io.pbft.replica.host;
 
+import io.pbft.replica.service.Permissions;
 import io.pbft.checkpoint.State;
 import io.pbft.checkpoint.StateView;
 import io.pbft.crypto.Bytes;
@@ -39,6 +40,11 @@ public record JarMachine(
     }
 
     @Override
+    public boolean checksPermissions() {
+        return true;
+    }
+
+    @Override
     public Bytes apply(Operation operation, State state) {
         Bytes payload = operation.payloadView();
         if (operation.client() == FiredTimer.CLIENT
@@ -48,12 +54,12 @@ public record JarMachine(
                 && rules.has(Feature.JAR_LEVELS)) {
             return changeTables(provider, rules, payload, state);
         }
-        return run(() -> inner.apply(operation, rules == null ? state : MeteredState.of(state)));
+        return run(() -> Permissions.enforce(inner, operation).apply(operation, rules == null ? state : MeteredState.of(state)));
     }
 
     @Override
     public Bytes query(Operation operation, StateView state) {
-        return run(() -> inner.query(operation, rules == null ? state : MeteredState.ofView(state)));
+        return run(() -> Permissions.enforce(inner, operation).query(operation, rules == null ? state : MeteredState.ofView(state)));
     }
 
     private Bytes run(Supplier<Bytes> call) {

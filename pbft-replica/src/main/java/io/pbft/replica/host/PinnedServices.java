@@ -269,6 +269,11 @@ public final class PinnedServices implements JarHost.ActiveJars {
                     "a cluster has at most " + JarVersion.SERVICES_MAX + " services with pinned jars");
         }
         HostedJar jar = next.isRetired() ? null : require(next);
+        if (jar != null) {
+            rules.flatMap(known -> jar.forbiddenLink(known.level())).ifPresent(reason -> {
+                throw new IllegalStateException(reason);
+            });
+        }
         if (before.isEmpty()) {
             own.delete(VersionedService.ACTIVE_VERSION_KEY);
         }

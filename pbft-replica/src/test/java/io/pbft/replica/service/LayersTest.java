@@ -181,7 +181,7 @@ class LayersTest {
         Rights other = new Rights(false, List.of(Bytes.utf8("other")));
         Bytes set = Timer.SERVICE.encode(new Timer.Set("t", Duration.ofMillis(1), put("stolen")));
         machine.apply(Operation.of(set).withRights(other), state);
-        assertThat(timer(ASK, 1).failure()).isEqualTo("client 0 may not use keys that begin like this one");
+        assertThat(timer(ASK, 1).failure()).startsWith("[NOT_PERMITTED] client 0 may not use these keys");
         assertThat(value(KEY)).isEmpty();
     }
 
@@ -212,8 +212,8 @@ class LayersTest {
         });
         Operation own = Operation.of(Bytes.utf8("own/1")).withRights(new Rights(false, List.of(Bytes.utf8("own/"))));
         guarded.apply(own, state);
-        assertThatThrownBy(() -> guarded.apply(own.withPayload(KEY), state)).hasMessageContaining("may not use keys");
-        assertThatThrownBy(() -> guarded.query(own.withPayload(KEY), state)).hasMessageContaining("may not use keys");
+        assertThatThrownBy(() -> guarded.apply(own.withPayload(KEY), state)).hasMessageContaining("may not use these keys");
+        assertThatThrownBy(() -> guarded.query(own.withPayload(KEY), state)).hasMessageContaining("may not use these keys");
 
         Operation reader = own.withRights(new Rights(true, List.of()));
         assertThat(guarded.apply(reader, state)).as("ordered read").isEqualTo(KEY);

@@ -25,6 +25,11 @@ public final class KvStateMachine implements StateMachine {
     private static final int NUMBER_DIGITS_MAX = 20;
 
     @Override
+    public boolean checksPermissions() {
+        return true;
+    }
+
+    @Override
     public Bytes apply(Operation operation, State state) {
         KvOperation decoded = KvOperation.view(operation.payloadView());
         requirePermission(operation, decoded);

@@ -40,6 +40,11 @@ public interface CallContext extends FormatMeter.Call {
         return false;
     }
 
+    /** Returns whether a service without its own checks gets a guard, and a denial has its own code. */
+    default boolean guardsServices() {
+        return true;
+    }
+
     /** Returns whether the call is a migration of a jar with limits. */
     default boolean isMigration() {
         return false;

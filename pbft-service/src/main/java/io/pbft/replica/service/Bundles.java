@@ -35,13 +35,18 @@ public final class Bundles implements Layer {
     }
 
     @Override
+    public boolean checksPermissions() {
+        return true;
+    }
+
+    @Override
     public Bytes apply(Operation operation, State state) {
-        return runEach(operation, single -> inner.apply(single, state));
+        return runEach(operation, single -> Permissions.enforce(inner, single).apply(single, state));
     }
 
     @Override
     public Bytes query(Operation operation, StateView state) {
-        return runEach(operation, single -> inner.query(single, state));
+        return runEach(operation, single -> Permissions.enforce(inner, single).query(single, state));
     }
 
     @Override

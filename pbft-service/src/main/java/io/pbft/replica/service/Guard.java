@@ -1,5 +1,7 @@
 package io.pbft.replica.service;
 
+import io.pbft.replica.limits.CallContext;
+import io.pbft.replica.table.Tables;
 import io.pbft.checkpoint.ServiceTimers;
 import io.pbft.checkpoint.SizeLimit;
 import io.pbft.checkpoint.State;
@@ -18,19 +20,32 @@ import org.jspecify.annotations.Nullable;
  * of a read-only client are passed only to {@link StateMachine#query}. If a client is restricted to key prefixes, an
  * operation that reads or writes any other key fails and is rolled back.
  *
+ * <p>From feature level 7 on, the replica adds this layer to each service that {@linkplain StateMachine#checksPermissions lacks
+ * its own checks}, and a denial has the code {@link io.pbft.protocol.service.Rejection#NOT_PERMITTED}.
+ *
  * <p>Prefixes refer to the keys of the wrapped service. Place this layer directly around the service and inside {@link
  * Timers} and {@link Services}, because clients have no permissions for the keys of those layers. For the same reason,
  * it belongs inside each version of a {@link io.pbft.replica.Releases}.
  */
 public final class Guard implements Layer {
-    private final StateMachine inner;
+    private static final Tables NO_TABLES = Tables.of();
 
-    private Guard(StateMachine inner) {
+    private final StateMachine inner;
+    private final Tables tables;
+
+    /** @param tables the tables that a denial can name */
+    Guard(StateMachine inner, Tables tables) {
         this.inner = inner;
+        this.tables = tables;
     }
 
     public static Guard over(StateMachine inner) {
-        return new Guard(inner);
+        return new Guard(inner, NO_TABLES);
+    }
+
+    @Override
+    public boolean checksPermissions() {
+        return true;
     }
 
     @Override
@@ -57,7 +72,7 @@ public final class Guard implements Layer {
     }
 
     /** A view of the state that rejects keys outside the client's permissions. */
-    private static final class RestrictedState implements State {
+    private final class RestrictedState implements State {
         private final Operation operation;
         private final StateView state;
         private final @Nullable State writable;
@@ -116,8 +131,9 @@ public final class Guard implements Layer {
 
         private void requirePermitted(Bytes start) {
             if (!operation.rights().cover(start) && !TableAccess.isExempt(start, operation.rights())) {
-                throw new IllegalStateException(
-                        "client " + operation.client() + " may not use keys that begin like this one");
+                throw CallContext.current().guardsServices()
+                        ? new Denial(operation, "use these " + tables.nameOf(start).map(name -> "rows of the table " + name).orElse("keys"))
+                        : new IllegalStateException("client " + operation.client() + " may not use keys that begin like this one");
             }
         }
     }

@@ -19,7 +19,7 @@ public interface ServiceProvider {
     String name();
 
     /**
-     * Creates a new state machine. Use {@link Guard} to enforce the permissions of clients.
+     * Creates a new state machine. See {@link StateMachine#checksPermissions} for the permissions of clients.
      *
      * <p>In a pinned jar, it must not contain a {@link io.pbft.replica.Releases}. In any other jar, it may contain one with the
      * service's name, and otherwise counts as version 1.

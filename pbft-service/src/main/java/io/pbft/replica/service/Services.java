@@ -97,7 +97,7 @@ public final class Services implements StateMachine {
     @SuppressWarnings("exports")
     public List<String> classPathServiceNames() {
         Stream<String> names = named.keySet().stream()
-                .map(prefix -> prefix.view(2, prefix.size()).toUtf8());
+                .map(Services::nameOf);
         return Stream.concat(Stream.of(""), names).toList();
     }
 
@@ -125,6 +125,11 @@ public final class Services implements StateMachine {
     }
 
     @Override
+    public boolean checksPermissions() {
+        return true;
+    }
+
+    @Override
     public List<VersionedService> versionedServices() {
         List<VersionedService> all = new ArrayList<>(versionedServices(Bytes.EMPTY));
         named.keySet().forEach(prefix -> all.addAll(versionedServices(prefix)));
@@ -147,9 +152,7 @@ public final class Services implements StateMachine {
         if (isBundleForJars(operation.payloadView())) {
             return Bundles.runEach(operation, part -> apply(part, state));
         }
-        Bytes prefix = enabledServicePrefix(operation);
-        return machineForPrefix(prefix)
-                .apply(stripPrefix(prefix, operation), ServiceState.ofService(state, prefix, unnamedIsVersioned));
+        return route(operation, (machine, own, prefix) -> machine.apply(own, ServiceState.ofService(state, prefix, unnamedIsVersioned)));
     }
 
     @Override
@@ -157,9 +160,27 @@ public final class Services implements StateMachine {
         if (isBundleForJars(operation.payloadView())) {
             return Bundles.runEach(operation, part -> query(part, state));
         }
+        return route(operation, (machine, own, prefix) -> machine.query(own, ServiceState.ofService(state, prefix, unnamedIsVersioned)));
+    }
+
+    private interface Call {
+        Bytes run(StateMachine machine, Operation own, Bytes prefix);
+    }
+
+    /** Calls the operation's service within the client's permissions. */
+    private Bytes route(Operation operation, Call call) {
         Bytes prefix = enabledServicePrefix(operation);
-        return machineForPrefix(prefix)
-                .query(stripPrefix(prefix, operation), ServiceState.ofService(state, prefix, unnamedIsVersioned));
+        StateMachine machine = machineForPrefix(prefix);
+        try {
+            Operation own = stripPrefix(prefix, operation);
+            return call.run(Permissions.enforce(machine, own), own, prefix);
+        } catch (Denial denial) {
+            throw denial.inService(nameOf(prefix));
+        }
+    }
+
+    private static String nameOf(Bytes prefix) {
+        return prefix.isEmpty() ? "" : prefix.view(2, prefix.size()).toUtf8();
     }
 
     /** A payload that is not a bundle with an operation for a named service belongs to the unnamed service. */

@@ -57,6 +57,11 @@ public final class Timers implements Layer {
     }
 
     @Override
+    public boolean checksPermissions() {
+        return true;
+    }
+
+    @Override
     public Bytes apply(Operation operation, State state) {
         if (operation.client() == FiredTimer.CLIENT) {
             return operation.payloadView().startsWith(TimerTable.ALARM_ROUTE)
@@ -161,7 +166,7 @@ public final class Timers implements Layer {
 
     private Bytes dispatchOperation(Operation operation, State state) {
         if (!Timer.is(operation.payloadView())) {
-            return inner.apply(operation, ServiceState.hidingPrefix(state, TimerTable.KEY_PREFIX));
+            return Permissions.enforce(inner, operation).apply(operation, ServiceState.hidingPrefix(state, TimerTable.KEY_PREFIX));
         }
         Timer requested = Timer.SERVICE.operations().decode(operation.payloadView());
         Standing status = TimerTable.status(state, operation.client(), requested.name());
@@ -182,7 +187,7 @@ public final class Timers implements Layer {
     @Override
     public Bytes query(Operation operation, StateView state) {
         if (!Timer.is(operation.payloadView())) {
-            return inner.query(operation, ServiceState.hidingPrefix(state, TimerTable.KEY_PREFIX));
+            return Permissions.enforce(inner, operation).query(operation, ServiceState.hidingPrefix(state, TimerTable.KEY_PREFIX));
         }
         Timer requested = Timer.SERVICE.operations().decode(operation.payloadView());
         if (!(requested instanceof Timer.Ask)) {

@@ -158,7 +158,7 @@ public abstract class TypedService implements ServiceProvider {
      */
     @Override
     public final StateMachine create() {
-        return Guard.over(new TypedDispatcher(getClass(), handlers, timerHandlers));
+        return new Guard(new TypedDispatcher(getClass(), handlers, timerHandlers), tables);
     }
 
     @Override

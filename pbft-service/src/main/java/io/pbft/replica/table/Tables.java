@@ -1,5 +1,7 @@
 package io.pbft.replica.table;
 
+import org.jetbrains.annotations.ApiStatus;
+import java.util.Optional;
 import io.pbft.checkpoint.State;
 import io.pbft.crypto.Bytes;
 import java.util.List;
@@ -34,6 +36,14 @@ public final class Tables {
         }
         requireAllListed(state);
         tables.forEach(table -> new IndexBuilder<>(table, state).activate());
+    }
+
+    /** Internal. Returns the table to which a row's key, or the key of an entry such as {@code _index#NAME#}, belongs. */
+    @ApiStatus.Internal
+    @SuppressWarnings("exports")
+    public Optional<String> nameOf(Bytes key) {
+        String row = key.toUtf8().replaceFirst("^_[a-z]+#", "");
+        return names.stream().filter(name -> row.startsWith(name + PartType.END)).findFirst();
     }
 
     void requireAllListed(State state) {

@@ -78,7 +78,10 @@ public enum Feature {
     CONFIRMED_SERVICES(Release.V0_10),
 
     /** A successor moves ZooKeeper's zxid ahead, as a restore does. The successor's generation decides. */
-    SUCCESSOR_ZXIDS(Release.V0_10);
+    SUCCESSOR_ZXIDS(Release.V0_10),
+
+    /** An embedded or unpinned service that does not check permissions itself gets a guard, and a denial has its own code. */
+    GUARDED_SERVICES(Release.V0_10);
 
     private final Release release;
     private final String reportedName;

@@ -24,6 +24,9 @@ public class Rejection extends IllegalArgumentException {
     /** The code for a command that was sent as a query, or by a client that may only read. */
     public static final String NOT_A_QUERY = "NOT_A_QUERY";
 
+    /** The code for an operation that exceeds the permissions of its client, from feature level 7 on. */
+    public static final String NOT_PERMITTED = "NOT_PERMITTED";
+
     /** The code that a typed service adds to an exception that has a message but no code. */
     public static final String REJECTED = "REJECTED";
 

@@ -159,6 +159,11 @@ final class JarRollout {
                 }
 
                 @Override
+                public boolean checksPermissions() {
+                    return machine.checksPermissions();
+                }
+
+                @Override
                 public List<VersionedService> versionedServices() {
                     return machine.versionedServices();
                 }

@@ -1,5 +1,8 @@
 package io.pbft.simulator.junit;
 
+import java.util.function.Supplier;
+import io.pbft.replica.host.limits.HostContext;
+import io.pbft.replica.service.Permissions;
 import io.pbft.checkpoint.State;
 import io.pbft.checkpoint.StateView;
 import io.pbft.crypto.Bytes;
@@ -61,7 +64,7 @@ record Outcome(
     }
 
     static Outcome ofApply(StateMachine machine, Operation operation, State state) {
-        return of(operation, state, overlay -> machine.apply(operation, overlay));
+        return of(operation, state, overlay -> Permissions.enforce(machine, operation).apply(operation, overlay));
     }
 
     /**
@@ -88,7 +91,7 @@ record Outcome(
                 ? new StateWithTimers(overlay, timers.earliestMillis(), timers.payer(), timers.onChange())
                 : overlay;
         try {
-            Bytes result = requireWithinSizeLimit(call.apply(seen));
+            Bytes result = requireWithinSizeLimit(withNewestRules(() -> call.apply(seen)));
             return new Outcome(result, Optional.empty(), overlay.changes(), overlay.events(), false);
         } catch (Exception e) {
             return failed(operation, e);
@@ -97,10 +100,15 @@ record Outcome(
         }
     }
 
+    /** Gives the replicas and the final replay, which knows no feature level, the same rule for permissions. */
+    private static Bytes withNewestRules(Supplier<Bytes> call) {
+        return HostContext.runGuarding(true, call);
+    }
+
     static Outcome ofQuery(StateMachine machine, Operation operation, StateView state) {
         try {
             return new Outcome(
-                    requireWithinSizeLimit(machine.query(operation, state)),
+                    requireWithinSizeLimit(withNewestRules(() -> Permissions.enforce(machine, operation).query(operation, state))),
                     Optional.empty(),
                     new TreeMap<>(),
                     List.of(),

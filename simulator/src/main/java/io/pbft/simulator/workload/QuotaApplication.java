@@ -82,6 +82,11 @@ public final class QuotaApplication implements Application {
     }
 
     private record Machine(BiConsumer<Operation, State> writes) implements StateMachine {
+    @Override
+    public boolean checksPermissions() {
+        return true;
+    }
+
         @Override
         public Bytes apply(Operation operation, State state) {
             writes.accept(operation, state);

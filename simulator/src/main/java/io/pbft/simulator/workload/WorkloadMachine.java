@@ -10,6 +10,11 @@ import java.util.Optional;
 /** The state machine that simulated clusters replicate. See {@link CallSemantics}. Stateless. */
 public final class WorkloadMachine implements StateMachine {
     @Override
+    public boolean checksPermissions() {
+        return true;
+    }
+
+    @Override
     public Bytes apply(Operation operation, State state) {
         Call call = decode(operation);
         Bytes key = Bytes.utf8(call.key());

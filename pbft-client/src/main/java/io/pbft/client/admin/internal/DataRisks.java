@@ -1,5 +1,10 @@
 package io.pbft.client.admin.internal;
 
+import io.pbft.protocol.membership.Registration;
+import io.pbft.protocol.membership.FeatureLevel;
+import io.pbft.protocol.membership.Feature;
+import io.pbft.protocol.Rights;
+import java.util.Set;
 import io.pbft.protocol.ClusterConfig;
 import io.pbft.protocol.governance.Action;
 import io.pbft.protocol.governance.Proposal;
@@ -20,11 +25,14 @@ import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Finds the administrative changes that can lose data, for both the command and the library. Each risk rests on the replicas'
+ * Finds the administrative changes that can lose data or access to it, for both the command and the library. Each risk rests on the replicas'
  * reports, which a faulty replica can falsify, so callers must let the user accept it.
  */
 public final class DataRisks {
     private static final Duration CATCH_UP_TIMEOUT = Duration.ofSeconds(3);
+
+    /** The services of {@code pbft replica}. Any other list belongs to an embedded replica or includes an unpinned jar. */
+    private static final Set<String> BUILT_IN_SERVICES = Set.of("", "etcd", "guest", "zookeeper");
 
     private final AdminConnection connection;
 
@@ -40,12 +48,44 @@ public final class DataRisks {
                 risks.addAll(ofActivation(new JarChanges(connection), change));
             }
         }
+        risks.addAll(ofActivations(proposal));
         if (proposal.actions().stream()
                 .anyMatch(action -> action instanceof Action.RemoveReplica || action instanceof Action.Expel)) {
             ClusterConfig cluster = connection.activeConfig(connection.eraStatus());
             risks.addAll(ofRemoval(cluster, leaving(cluster, proposal), note -> {}));
         }
         return risks;
+    }
+
+    /** Returns the risks of the versions and feature levels that a proposal activates. */
+    public List<String> ofActivations(Proposal proposal) {
+        return proposal.actions().get(0) instanceof Action.ActivateService activate
+                ? ofActivation(activate.service(), activate.toVersion())
+                : List.of();
+    }
+
+    /** Returns a risk if a new feature level starts to enforce permissions that a service may have ignored or interpreted. */
+    public List<String> ofActivation(String service, int version) {
+        if (!service.equals(FeatureLevel.SERVICE) || !Feature.GUARDED_SERVICES.isActiveAt(version)) {
+            return List.of();
+        }
+        JarChanges replicas = new JarChanges(connection);
+        long hosts = replicas.reports().stream()
+                .filter(report -> !Set.copyOf(report.classPath()).equals(BUILT_IN_SERVICES))
+                .count();
+        if (Feature.GUARDED_SERVICES.isActiveAt(replicas.featureLevel())
+                || hosts < connection.activeConfig(connection.eraStatus()).quorum().weak()) {
+            return List.of();
+        }
+        List<Integer> restricted = connection.readRegistry().clients().stream()
+                .filter(client -> client.active() && !client.rights().equals(Rights.ALL) && !client.rights().equals(Rights.OBSERVER))
+                .map(Registration::id)
+                .toList();
+        return restricted.isEmpty()
+                ? List.of()
+                : List.of("Feature level 7 enforces --read-only and --prefix in embedded services and unpinned jars, so"
+                        + " operations of the restricted clients " + restricted + " may start to fail. If a service interprets"
+                        + " the permissions itself, first let it override StateMachine.checksPermissions on all replicas.");
     }
 
     /** Returns the IDs of the replicas that a proposal removes. */

@@ -1,5 +1,6 @@
 package io.pbft.replica.host.limits;
 
+import io.pbft.protocol.service.rules.JarBehavior;
 import io.pbft.crypto.Bytes;
 import io.pbft.replica.Operation;
 import io.pbft.replica.host.bytecode.IndexDigest;
@@ -16,6 +17,9 @@ public final class HostContext implements CallContext {
     WorkMeter meter = WorkMeter.unlimited();
 
     boolean isInJar;
+
+    /** The cluster's rule for the code outside pinned jars. A unit test has the newest rule. */
+    private boolean clusterGuardsServices = true;
 
     static HostContext ofThisThread() {
         return (HostContext) CallContext.current();
@@ -39,6 +43,23 @@ public final class HostContext implements CallContext {
     @Override
     public boolean isCalledByReplica() {
         return meter.isLimited() && meter.depth == 0;
+    }
+
+    /** Runs a call under the cluster's rule for {@link #guardsServices}. */
+    public static <T> T runGuarding(boolean guardsServices, Supplier<T> code) {
+        HostContext context = ofThisThread();
+        boolean outer = context.clusterGuardsServices;
+        context.clusterGuardsServices = guardsServices;
+        try {
+            return code.get();
+        } finally {
+            context.clusterGuardsServices = outer;
+        }
+    }
+
+    @Override
+    public boolean guardsServices() {
+        return isInJar || meter.level > 0 ? JarBehavior.GUARDED_BY_DEFAULT.appliesAt(meter.level) : clusterGuardsServices;
     }
 
     @Override

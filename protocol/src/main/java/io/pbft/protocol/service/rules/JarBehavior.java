@@ -70,7 +70,13 @@ public enum JarBehavior {
     CHECKED_UNKNOWN_TYPES(6),
 
     /** The substitutes of {@code printf}, {@code format} and {@code toString} call the override of a subclass. */
-    CALLED_OVERRIDES(7);
+    CALLED_OVERRIDES(7),
+
+    /** An activation refuses a jar whose service uses a class of pbft outside the service API. */
+    CHECKED_LINKS(7),
+
+    /** A service that does not check permissions itself gets a guard, and a denial has its own code. */
+    GUARDED_BY_DEFAULT(7);
 
     private final int firstLevel;
 

@@ -93,6 +93,11 @@ public final class EtcdMachine implements StateMachine {
     }
 
     @Override
+    public boolean checksPermissions() {
+        return true;
+    }
+
+    @Override
     public Bytes apply(Operation operation, State state) {
         // Deletes, compactions and heartbeats write too, so the cluster's size limit only lowers the quota.
         return state.sizeLimit().exempt(() -> execute(operation, state));

@@ -75,6 +75,11 @@ public final class GuestMachine implements StateMachine {
     }
 
     @Override
+    public boolean checksPermissions() {
+        return true;
+    }
+
+    @Override
     public Bytes apply(Operation operation, State state) {
         Permissions.requireUser(operation);
         GuestRequest request = GuestRequest.decode(operation.payloadView());

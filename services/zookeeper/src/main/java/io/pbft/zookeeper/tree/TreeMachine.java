@@ -36,6 +36,11 @@ public final class TreeMachine implements StateMachine {
     }
 
     @Override
+    public boolean checksPermissions() {
+        return true;
+    }
+
+    @Override
     public Bytes apply(Operation operation, State state) {
         return executor.apply(operation, state);
     }

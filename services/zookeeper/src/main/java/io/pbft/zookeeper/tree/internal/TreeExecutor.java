@@ -33,6 +33,11 @@ public final class TreeExecutor implements StateMachine {
     }
 
     @Override
+    public boolean checksPermissions() {
+        return true;
+    }
+
+    @Override
     public Bytes apply(Operation operation, State state) {
         // Sessions, heartbeats and the event log must work at the size limit, so only writes to nodes are checked.
         return state.sizeLimit().exempt(() -> execute(operation, state));

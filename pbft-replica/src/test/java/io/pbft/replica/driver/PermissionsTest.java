@@ -1,0 +1,212 @@
+package io.pbft.replica.driver;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.pbft.checkpoint.State;
+import io.pbft.checkpoint.StateView;
+import io.pbft.checkpoint.store.MemoryStateStore;
+import io.pbft.crypto.Bytes;
+import io.pbft.crypto.Digest;
+import io.pbft.protocol.Rights;
+import io.pbft.protocol.governance.Ownership;
+import io.pbft.protocol.kv.KvOperation;
+import io.pbft.protocol.membership.ClusterIds;
+import io.pbft.protocol.service.Bundle;
+import io.pbft.protocol.service.Command;
+import io.pbft.protocol.service.Query;
+import io.pbft.protocol.service.Service;
+import io.pbft.protocol.service.Timer;
+import io.pbft.protocol.service.TypedOperations;
+import io.pbft.protocol.service.WorkLimits;
+import io.pbft.protocol.membership.JarRules;
+import io.pbft.replica.Operation;
+import io.pbft.replica.Releases;
+import io.pbft.replica.StateMachine;
+import io.pbft.replica.core.Effect;
+import io.pbft.replica.core.ResultBudget;
+import io.pbft.replica.host.JarMachine;
+import io.pbft.replica.kv.KvStateMachine;
+import io.pbft.replica.service.Bundles;
+import io.pbft.replica.service.Guard;
+import io.pbft.replica.service.Layer;
+import io.pbft.replica.service.Services;
+import io.pbft.replica.service.Timers;
+import io.pbft.replica.service.TypedService;
+import io.pbft.replica.table.Table;
+import java.time.Duration;
+import java.util.List;
+import java.util.Set;
+import java.util.stream.Stream;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.MethodSource;
+
+/** Tests that the replica enforces the permissions of clients, whichever way a service is assembled. */
+class PermissionsTest {
+    private static final Rights READER = new Rights(true, List.of());
+    private static final Rights PUBLIC = new Rights(false, List.of(Bytes.utf8("public/")));
+    private static final Bytes SECRET = Bytes.utf8("secret");
+
+    /** Counts the writes of the key that an operation names, and never looks at the rights. */
+    private static class Plain implements StateMachine {
+        @Override
+        public Bytes apply(Operation operation, State state) {
+            state.put(operation.payload(), query(operation, state).concat(Bytes.utf8("+")));
+            return query(operation, state);
+        }
+
+        @Override
+        public Bytes query(Operation operation, StateView state) {
+            return state.get(operation.payload()).orElse(Bytes.EMPTY);
+        }
+    }
+
+    private record Forwarding(StateMachine inner) implements Layer {
+        @Override
+        public Bytes apply(Operation operation, State state) {
+            return inner.apply(operation, state);
+        }
+
+        @Override
+        public Bytes query(Operation operation, StateView state) {
+            return inner.query(operation, state);
+        }
+    }
+
+    static final class Certs extends TypedService {
+        record Cert(String id) {}
+
+        record Issue(String id) implements Command<Cert> {}
+
+        record Revoke(String id) implements Command<Boolean> {}
+
+        record Has(String id) implements Query<Boolean> {}
+
+        private static final Table<String, Cert> ALL = Table.of("issued", Cert.class, String.class, Cert::id);
+
+        Certs() {
+            super("certs", ALL);
+            onCommand(Issue.class, (issue, tx) -> {
+                ALL.put(tx, new Cert(issue.id()));
+                return new Cert(issue.id());
+            });
+            onCommand(Revoke.class, (revoke, tx) -> ALL.delete(tx, revoke.id()).isPresent());
+            onQuery(Has.class, (has, view) -> ALL.get(view, has.id()).isPresent());
+        }
+    }
+
+    /** One replica of a cluster at a feature level, whose batches are a second apart. */
+    private static final class Host {
+        private final OperationRunner runner;
+        private long seq;
+
+        Host(int level, StateMachine machine) {
+            MemoryStateStore store = new MemoryStateStore(new MemoryStateStore.Disk());
+            ActiveSettings settings = new ActiveSettings(store, ClusterIds.withGeneration(Digest.ZERO, level));
+            runner = new OperationRunner(machine, store, settings, failure -> {});
+        }
+
+        String call(Rights rights, Bytes payload) {
+            List<Effect.OperationCall> calls = List.of(new Effect.OperationCall(1, payload, rights));
+            seq++;
+            return runner.run(new Effect.Execute(
+                            seq, seq * 1_000, Digest.ZERO, calls, ResultBudget.UNBOUNDED, Set.of(), Ownership.NONE, Digest.ZERO))
+                    .get(0)
+                    .content()
+                    .toUtf8();
+        }
+
+        String query(Rights rights, Bytes payload) {
+            return runner.query(new Effect.RunQuery(1, 0, seq, seq * 1_000, true, payload, rights, Ownership.NONE, true))
+                    .content()
+                    .toUtf8();
+        }
+    }
+
+    private static Services named(String name, StateMachine machine) {
+        return Services.of(new KvStateMachine()).with(name, machine);
+    }
+
+    private static Bytes certs(Object operation) {
+        return Service.prefix("certs").concat(TypedOperations.encode(operation));
+    }
+
+    private static Bytes inOneSecond(Bytes operation) {
+        return Timer.SERVICE.encode(new Timer.Set("t", Duration.ofSeconds(1), operation));
+    }
+
+    private static StateMachine jarOfLevel(int level, StateMachine machine) {
+        return new JarMachine(machine, JarRules.atLevel(level, WorkLimits.DEFAULT));
+    }
+
+    static Stream<StateMachine> assemblies() {
+        return Stream.of(
+                new Plain(),
+                new Forwarding(new Plain()),
+                Bundles.over(new Plain()),
+                Timers.over(new Plain()),
+                Releases.of("app", 1, new Plain()),
+                new Forwarding(Timers.over(Services.of(Releases.of("app", 1, new Forwarding(new Plain()))))));
+    }
+
+    @ParameterizedTest
+    @MethodSource("assemblies")
+    void plainServiceIsGuardedFromLevel7On(StateMachine machine) {
+        Host host = new Host(7, machine);
+        host.call(Rights.ALL, SECRET);
+
+        assertThat(host.call(READER, SECRET)).isEqualTo("+");
+        assertThat(host.call(PUBLIC, SECRET)).startsWith("[NOT_PERMITTED]").doesNotContain("secret");
+        assertThat(host.query(PUBLIC, SECRET)).startsWith("[NOT_PERMITTED]");
+        assertThat(host.call(PUBLIC, Bytes.utf8("public/a"))).isEqualTo("+");
+        assertThat(new Host(6, machine).call(PUBLIC, SECRET)).isEqualTo("+");
+    }
+
+    @Test
+    void bundledAndScheduledOperationsAreGuarded() {
+        Host host = new Host(7, Timers.over(Bundles.over(new Plain())));
+
+        assertThat(host.call(PUBLIC, Bundle.of(List.of(Bytes.utf8("public/a"), SECRET)))).startsWith("[NOT_PERMITTED]");
+        host.call(PUBLIC, inOneSecond(SECRET));
+        host.call(PUBLIC, Bytes.utf8("public/a"));
+        assertThat(host.call(PUBLIC, Timer.SERVICE.encode(new Timer.Ask("t")))).contains("NOT_PERMITTED");
+        assertThat(host.query(Rights.ALL, SECRET)).isEmpty();
+    }
+
+    @Test
+    void pinnedJarKeepsTheRuleOfItsActivation() {
+        Bytes call = Service.prefix("app").concat(SECRET);
+
+        assertThat(new Host(7, named("app", jarOfLevel(7, new Plain()))).call(PUBLIC, call))
+                .startsWith("[NOT_PERMITTED] client 1 may not use these keys in the service app.");
+        assertThat(new Host(7, named("app", jarOfLevel(6, Bundles.over(new Plain())))).call(PUBLIC, call)).isEqualTo("+");
+        assertThat(new Host(7, named("app", jarOfLevel(6, Guard.over(new Plain())))).call(PUBLIC, call))
+                .isEqualTo("client 1 may not use keys that begin like this one");
+    }
+
+    @Test
+    void serviceWithItsOwnChecksAndBuiltInServiceGetNoGuard() {
+        Host host = new Host(7, named("app", new Plain() {
+            @Override
+            public boolean checksPermissions() {
+                return true;
+            }
+        }));
+
+        assertThat(host.call(PUBLIC, Service.prefix("app").concat(SECRET))).isEqualTo("+");
+        Bytes put = new KvOperation.Put(SECRET, SECRET).encode();
+        assertThat(host.call(READER, put)).isEqualTo(new Host(6, new KvStateMachine()).call(READER, put));
+    }
+
+    @Test
+    void denialNamesTheTableAndTheService() {
+        StateMachine machine = named("certs", new Certs().create());
+        Bytes issue = certs(new Certs.Issue("secret"));
+
+        assertThat(new Host(7, machine).call(PUBLIC, issue))
+                .isEqualTo("[NOT_PERMITTED] client 1 may not use these rows of the table issued in the service certs."
+                        + " Check its permissions with 'pbft config'");
+        assertThat(new Host(6, machine).call(PUBLIC, issue))
+                .isEqualTo("[REJECTED] client 1 may not use keys that begin like this one");
+    }
+}
