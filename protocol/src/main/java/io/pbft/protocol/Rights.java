@@ -1,5 +1,10 @@
 package io.pbft.protocol;
 
+import org.jspecify.annotations.Nullable;
+import org.jetbrains.annotations.ApiStatus;
+import java.util.regex.Pattern;
+import java.util.AbstractList;
+import static io.pbft.protocol.membership.Registration.OPERATIONS_MAX;
 import static io.pbft.protocol.membership.Registration.PREFIXES_MAX;
 import static io.pbft.protocol.membership.Registration.PREFIX_BYTES_MAX;
 
@@ -24,8 +29,10 @@ public record Rights(boolean readOnly, List<Bytes> prefixes) {
     public static final Rights OBSERVER =
             new Rights(true, List.of(Bytes.fromHex("fffe").concat(Bytes.utf8("pbft.observer"))));
 
+    private static final Pattern OPERATION = Pattern.compile("[a-z0-9-]{1,32}/[\\w$]{1,128}");
+
     public Rights {
-        prefixes = List.copyOf(prefixes);
+        prefixes = prefixes instanceof WithOperations ? prefixes : List.copyOf(prefixes);
         if (prefixes.size() > PREFIXES_MAX) {
             throw new IllegalArgumentException(prefixes.size() + " prefixes: expected at most " + PREFIXES_MAX);
         }
@@ -45,5 +52,80 @@ public record Rights(boolean readOnly, List<Bytes> prefixes) {
             }
         }
         return prefixes.isEmpty();
+    }
+
+    /**
+     * Returns a copy that permits only these operations of typed services. Such a client can use no other service, and receives
+     * no events. Its other permissions still apply. A cluster accepts the limit from feature level 7 on.
+     *
+     * @param operations 1 to 64 names, each of a service and the record of an operation, for example {@code certs/Revoke}
+     */
+    public Rights withOperations(List<String> operations) {
+        if (operations.isEmpty() || operations.size() > OPERATIONS_MAX) {
+            throw new IllegalArgumentException(operations.size() + " operations: expected 1 to " + OPERATIONS_MAX);
+        }
+        for (String name : operations) {
+            if (!OPERATION.matcher(name).matches()) {
+                throw new IllegalArgumentException("expected an operation in the form SERVICE/RECORD, such as certs/Revoke,"
+                        + " found \"" + name.replaceAll("[^ -~]", "?") + "\"");
+            }
+        }
+        return new Rights(readOnly, new WithOperations(List.copyOf(prefixes), List.copyOf(operations)));
+    }
+
+    /** Returns the only operations that the client may call. An empty list allows all operations. */
+    public List<String> operations() {
+        return prefixes instanceof WithOperations limited ? limited.operations : List.of();
+    }
+
+    /** Internal. Returns whether these rights allow every operation that {@code other} allows. */
+    @ApiStatus.Internal
+    @SuppressWarnings("exports")
+    public boolean coverOperationsOf(Rights other) {
+        return operations().isEmpty() || (!other.operations().isEmpty() && operations().containsAll(other.operations()));
+    }
+
+    @Override
+    public boolean equals(@Nullable Object other) {
+        return other instanceof Rights that
+                && readOnly == that.readOnly
+                && prefixes.equals(that.prefixes)
+                && operations().equals(that.operations());
+    }
+
+    /** Keeps the value of release 0.9.0, because a service may derive a result from it. */
+    @Override
+    public int hashCode() {
+        return 31 * Boolean.hashCode(readOnly) + prefixes.hashCode();
+    }
+
+    @Override
+    public String toString() {
+        return "Rights[readOnly=" + readOnly + ", prefixes=" + prefixes
+                + (operations().isEmpty() ? "" : ", operations=" + operations()) + "]";
+    }
+
+    /**
+     * The prefixes of a client that is limited to operations. A third component of the record would change the JSON of every
+     * service that stores or returns rights. This way, {@code new Rights(true, old.prefixes())} also keeps the limit.
+     */
+    private static final class WithOperations extends AbstractList<Bytes> {
+        private final List<Bytes> prefixes;
+        private final List<String> operations;
+
+        WithOperations(List<Bytes> prefixes, List<String> operations) {
+            this.prefixes = prefixes;
+            this.operations = operations;
+        }
+
+        @Override
+        public Bytes get(int index) {
+            return prefixes.get(index);
+        }
+
+        @Override
+        public int size() {
+            return prefixes.size();
+        }
     }
 }

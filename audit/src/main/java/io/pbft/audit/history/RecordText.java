@@ -1,5 +1,6 @@
 package io.pbft.audit.history;
 
+import io.pbft.protocol.Rights;
 import io.pbft.crypto.Bytes;
 import io.pbft.crypto.Digest;
 import io.pbft.crypto.PublicKey;
@@ -62,6 +63,9 @@ enum RecordText {
             } catch (ReflectiveOperationException e) {
                 throw new IllegalStateException("cannot read " + component, e);
             }
+        }
+        if (message instanceof Rights rights && !rights.operations().isEmpty()) {
+            text.add("operations=" + of(rights.operations()));
         }
         return text.toString();
     }

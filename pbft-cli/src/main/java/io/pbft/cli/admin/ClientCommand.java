@@ -60,7 +60,8 @@ public final class ClientCommand extends CommandGroup {
             footer = {
                 "Examples:",
                 "  pbft client add --dir D --name billing --public-key KEY",
-                "  pbft client add --dir D --read-only --prefix public/ --prefix shared/"
+                "  pbft client add --dir D --read-only --prefix public/ --prefix shared/",
+                "  pbft client add --dir D --operation certs/Revoke"
             })
     static final class Add implements Callable<Integer> {
         @Spec
@@ -82,14 +83,8 @@ public final class ClientCommand extends CommandGroup {
                 description = "A label for the client, shown by 'pbft config'.")
         private String name;
 
-        @Option(names = "--read-only", description = "Allow only reads.")
-        private boolean readOnly;
-
-        @Option(
-                names = "--prefix",
-                paramLabel = "P",
-                description = "Allow only keys that start with P. Repeatable (default: all keys).")
-        private List<String> prefixes = new ArrayList<>();
+        @Mixin
+        private RightsOptions restrictions;
 
         @Option(
                 names = "--observer",
@@ -120,31 +115,23 @@ public final class ClientCommand extends CommandGroup {
 
         @Override
         public Integer call() {
-            if (observer && (readOnly || !prefixes.isEmpty())) {
+            if (observer && !restrictions.orElse(Rights.ALL).equals(Rights.ALL)) {
                 throw CliException.usage(
-                        "--observer cannot be combined with --read-only or --prefix, because an observer "
+                        "--observer cannot be combined with --read-only, --prefix or --operation, because an observer "
                                 + "reads the whole ledger and writes nothing");
             }
             if (consortium && (!observer || owner.isPresent() || !proposal.isRequested())) {
                 throw CliException.usage(
                         "--consortium needs --observer and --propose, and cannot be combined with --org");
             }
-            Rights rights;
-            try {
-                rights = observer
-                        ? Rights.OBSERVER
-                        : new Rights(
-                                readOnly, prefixes.stream().map(Bytes::utf8).toList());
-            } catch (IllegalArgumentException e) {
-                throw CliException.usage("--prefix: " + e.getMessage(), e);
-            }
+            Rights rights = observer ? Rights.OBSERVER : restrictions.orElse(Rights.ALL);
             if (Bytes.utf8(name).size() > Registration.NAME_BYTES_MAX) {
                 throw CliException.usage("--name: expected at most " + Registration.NAME_BYTES_MAX + " bytes");
             }
             long quotaBytes = StateLimitCommand.parseSize("--quota", quota);
             if (grantOptions.isRequested(proposal)) {
                 return grantOptions.apply(
-                        proposal, String::valueOf, (admin, grant, key) -> addition(grant, key, rights));
+                        proposal, String::valueOf, (admin, grant, key) -> addition(grant, key));
             }
             if (proposal.isRequested()) {
                 return proposal.write(admin -> List.of(new Action.AddClient(
@@ -163,6 +150,9 @@ public final class ClientCommand extends CommandGroup {
                     proposal.risks().confirm(QuotaRisks.of(session, QuotaRisks.NEW_CLIENT, rights));
                 }
                 if (options.dryRun()) {
+                    if (!rights.operations().isEmpty()) {
+                        changes.requireOperationLimits();
+                    }
                     int id = changes.checkedNextId(session.readRegistry());
                     requireNewKey(session, id);
                     print(id, 0);
@@ -178,10 +168,8 @@ public final class ClientCommand extends CommandGroup {
             }
         }
 
-        private Action addition(Grant grant, PublicKey key, Rights requested) {
-            Rights rights = new Rights(
-                    readOnly || grant.rights().readOnly(),
-                    (prefixes.isEmpty() ? grant.rights() : requested).prefixes());
+        private Action addition(Grant grant, PublicKey key) {
+ Rights rights = restrictions.orElse(grant.rights());
             return new Action.AddClient(new ClientRecord(key, name, grant.organization(), rights), 0);
         }
 

@@ -47,14 +47,8 @@ final class ClientGrantCommand implements Callable<Integer> {
     @Option(names = "--service", paramLabel = "NAME", description = "Allow this service, for example kv. Repeatable.")
     private List<String> services = List.of();
 
-    @Option(
-            names = "--prefix",
-            paramLabel = "P",
-            description = "Allow only keys that start with P. Repeatable (default: all keys).")
-    private List<String> prefixes = List.of();
-
-    @Option(names = "--read-only", description = "Allow only reads.")
-    private boolean readOnly;
+    @Mixin
+    private RightsOptions restrictions;
 
     @Option(
             names = "--quota",
@@ -77,14 +71,13 @@ final class ClientGrantCommand implements Callable<Integer> {
     @Override
     public Integer call() {
         long bytes = StateLimitCommand.parseSize("--quota", quota);
-        if (withdraw ? !services.isEmpty() || !prefixes.isEmpty() || bytes > 0 : services.isEmpty() || bytes == 0) {
+        Rights rights = restrictions.orElse(Rights.ALL);
+        if (withdraw ? !services.isEmpty() || !rights.equals(Rights.ALL) || bytes > 0 : services.isEmpty() || bytes == 0) {
             throw CliException.usage("expected either --service and a --quota above 0, or only --withdraw");
         }
         return append.write(proposal, admin -> {
             String name =
                     proposal.organization(admin, Optional.of(organization)).name();
-            Rights rights =
-                    new Rights(readOnly, prefixes.stream().map(Bytes::utf8).toList());
             return withdraw
                     ? new Action.WithdrawGrant(name)
                     : new Action.SetGrant(new Grant(name, services, rights, bytes, clientsMax, changesMax));

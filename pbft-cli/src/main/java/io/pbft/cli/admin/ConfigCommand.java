@@ -330,7 +330,7 @@ public final class ConfigCommand implements Callable<Integer> {
         node.put("served", registration.active());
         node.put("readOnly", registration.rights().readOnly());
         node.put("observer", registration.rights().equals(Rights.OBSERVER));
-        GrantReport.putPrefixes(node, registration.rights());
+        GrantReport.putLimits(node, registration.rights());
         node.put("since", registration.configuration());
         return node;
     }
@@ -344,6 +344,9 @@ public final class ConfigCommand implements Callable<Integer> {
                     + registration.rights().prefixes().stream()
                             .map(Json::quoteForTerminal)
                             .collect(Collectors.joining(" or "));
+        }
+        if (!registration.rights().operations().isEmpty()) {
+            rights += ", only " + String.join(" and ", registration.rights().operations());
         }
         return nodeName(registration) + "  " + registration.key()
                 + (registration.owner().isEmpty() ? "" : ", owned by " + registration.owner())

@@ -51,7 +51,10 @@ public final class AccessReview {
         List<Bytes> prefixes = new ArrayList<>();
         saved.path("prefixes").forEach(prefix -> prefixes.add(Bytes.utf8(prefix.asText())));
         saved.path("prefixesHex").forEach(prefix -> prefixes.add(Bytes.fromHex(prefix.asText())));
-        return new Rights(saved.path("readOnly").asBoolean(), prefixes);
+        List<String> operations = new ArrayList<>();
+        saved.path("operations").forEach(name -> operations.add(name.asText()));
+        Rights rights = new Rights(saved.path("readOnly").asBoolean(), prefixes);
+        return operations.isEmpty() ? rights : rights.withOperations(operations);
     }
 
     void describe(Action action) {
@@ -153,6 +156,7 @@ public final class AccessReview {
 
     private static boolean includes(Rights before, Rights after) {
         return (after.readOnly() || !before.readOnly())
+ && before.coverOperationsOf(after)
                 && (after.prefixes().isEmpty()
                         ? before.prefixes().isEmpty()
                         : after.prefixes().stream().allMatch(before::cover));
@@ -168,11 +172,15 @@ public final class AccessReview {
         if (rights.equals(Rights.OBSERVER)) {
             return;
         }
-        if (rights.prefixes().isEmpty()) {
+        if (rights.prefixes().isEmpty() && !rights.operations().isEmpty()) {
+            text.note("Only the service's code decides whose data the listed operations reach.");
+            scopes.add(added);
+            return;
+        } else if (rights.prefixes().isEmpty()) {
             text.riskIf(
                     widens,
                     "A client without a prefix can " + verbs(rights) + ALL_DATA
-                            + " To restrict a new client or grant, pass --prefix.");
+                            + " To restrict a new client or grant, pass --prefix or --operation.");
         } else if (!lastConfig.has("registered")) {
             text.note("The prefixes may cover the data of other organizations. To check, run 'pbft config' first.");
         }

@@ -29,13 +29,14 @@ public final class GrantReport {
                 .put("changesMax", grant.changesMax())
                 .put("changes", status.changes());
         grant.services().forEach(node.putArray("services")::add);
-        putPrefixes(node, grant.rights());
+        putLimits(node, grant.rights());
         status.clients().forEach(node.putArray("clients")::add);
         status.quotaClient().ifPresent(id -> node.put("quotaClient", id));
         return node;
     }
 
-    public static void putPrefixes(ObjectNode node, Rights rights) {
+    public static void putLimits(ObjectNode node, Rights rights) {
+        rights.operations().forEach(name -> node.withArray("operations").add(name));
         ArrayNode prefixes = node.putArray("prefixes");
         for (Bytes prefix : rights.prefixes()) {
             Json.tryDecodeUtf8(prefix)
@@ -95,6 +96,11 @@ public final class GrantReport {
             text.risk("The new grant opens " + (prefixes.isEmpty() ? "all" : "more") + " keys to "
                     + grant.organization() + ". To keep its present access, pass --prefix for each of "
                     + before.prefixes().stream().map(ReviewText::quote).toList() + ".");
+        }
+        if (!before.coverOperationsOf(grant.rights())) {
+            text.risk("The new grant opens " + (grant.rights().operations().isEmpty() ? "all" : "more") + " operations to "
+                    + grant.organization() + ". To keep its present access, pass --operation for each of "
+                    + before.operations() + ".");
         }
         if (before.readOnly() && !grant.rights().readOnly()) {
             text.risk("The new grant lets " + grant.organization() + " write. To prevent that, pass --read-only.");

@@ -110,7 +110,7 @@ record OnlineReview(AdminClient admin, ClusterConfig cluster, OrganizationDirect
                 .put("owner", client.owner())
                 .put("served", !client.revoked())
                 .put("readOnly", client.rights().readOnly());
-        GrantReport.putPrefixes(node, client.rights());
+        GrantReport.putLimits(node, client.rights());
         return node;
     }
 }

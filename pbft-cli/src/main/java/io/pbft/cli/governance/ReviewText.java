@@ -76,8 +76,10 @@ final class ReviewText {
         value(
                 "access",
                 (rights.readOnly() ? "reads " : "reads and writes ")
-                        + (rights.prefixes().isEmpty() ? "all keys" : "keys with these prefixes"));
+                        + (rights.prefixes().isEmpty() ? "all keys" : "keys with these prefixes")
+ + (rights.operations().isEmpty() ? "" : ", but only through these operations"));
         rights.prefixes().forEach(prefix -> value("prefix", quote(prefix)));
+        rights.operations().forEach(name -> value("operation", name));
     }
 
     /** States a usual consequence of an action. A note never stops a command. */

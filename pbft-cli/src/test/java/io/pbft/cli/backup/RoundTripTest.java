@@ -130,6 +130,9 @@ class RoundTripTest {
         for (int id = 1; id < CLIENTS; id++) {
             List<Object> words = new ArrayList<>(List.of("client", "add", "--dir", dir, "--name", "app-" + id));
             words.add(id % 2 == 0 ? "--read-only" : "--prefix=" + random.nextInt(100) + "/");
+            if (id > 2) {
+                words.add("--operation=certs/Revoke");
+            }
             run(words.toArray());
         }
         run("client", "revoke", "--dir", dir, 1 + random.nextInt(CLIENTS - 1));

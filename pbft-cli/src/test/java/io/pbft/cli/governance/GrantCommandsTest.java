@@ -1,5 +1,8 @@
 package io.pbft.cli.governance;
 
+import io.pbft.replica.service.TypedService;
+import io.pbft.protocol.service.Query;
+import io.pbft.client.service.TypedClient;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
@@ -52,8 +55,20 @@ class GrantCommandsTest {
                 "--threshold 2 --accept-risks --parameter ledger=1");
         orgs.run("shop", "genesis install", genesis);
         for (int id = 0; id < 4; id++) {
-            Services services = Services.of(new KvStateMachine()).with("bank", new KvStateMachine());
+            Services services = Services.of(new KvStateMachine()).with("bank", new KvStateMachine()).with("desk", new Desk().create());
             REPLICAS.start(orgs.dir(FourFounders.NAMES.get(id)), id, Bundles.over(services));
+        }
+    }
+
+    static final class Desk extends TypedService {
+        record Greet() implements Query<String> {}
+
+        record Wave() implements Query<String> {}
+
+        Desk() {
+            super("desk");
+            onQuery(Greet.class, (greet, view) -> "hello");
+            onQuery(Wave.class, (wave, view) -> "waving");
         }
     }
 
@@ -181,6 +196,28 @@ class GrantCommandsTest {
         assertThat(orgs.fail("acme", "proposal submit", file, approvals)).contains(risk);
         assertThat(orgs.run("acme", "proposal status", file)).startsWith("open");
         assertThat(unwritten).doesNotExist();
+    }
+
+    @Test
+    void clientsOfAGrantCarryASubsetOfItsOperations() throws Exception {
+        String grant = "client grant birch --service desk --quota 1KiB";
+        assertThat(vote(grant + " --operation desk/Greet --operation desk/Wave")).containsPattern("operation +desk/Wave");
+        assertThat(orgs.fail("birch", "client add --operation desk/Other")).contains("exceed the grant");
+        assertThat(orgs.fail("birch", grant + " --propose", orgs.newMail())).contains("opens all operations");
+        String both = orgs.run("birch", "client add");
+        String greeter = orgs.run("birch", "client add --operation desk/Greet");
+        orgs.run("birch", "key rotate client-" + greeter);
+
+        assertThat(orgs.run("birch", "config")).containsPattern("client-" + both + " .*only desk/Greet and desk/Wave");
+        try (PbftClient client = PbftClient.connect(ClientConfig.fromDirectory(orgs.dir("birch"), Integer.parseInt(greeter)))) {
+            TypedClient desk = new TypedClient(client, "desk");
+            assertThat(desk.query(new Desk.Greet())).isEqualTo("hello");
+            assertThatThrownBy(() -> desk.query(new Desk.Wave())).hasMessageStartingWith("[NOT_PERMITTED]");
+            assertThat(mayFollow(client, Service.prefix("desk"))).isFalse();
+        }
+        assertThat(vote(grant + " --operation desk/Greet --accept-risks")).contains("[client-" + both + "]");
+        assertThat(orgs.run("birch", "config")).containsPattern("client-" + both + " .*revoked");
+        vote("client grant birch --withdraw");
     }
 
     @Test

@@ -435,6 +435,7 @@ final class OperationRunner {
         // supply a state machine that does not use Services. Without this check, a restricted client could call such a
         // state machine.
         operation.ownership().granted().checkUnnamedService(operation.client(), payload);
+        Permissions.requireNamedService(operation);
     }
 
     private OperationView openView(int client, OperationView.EventBudget events) {

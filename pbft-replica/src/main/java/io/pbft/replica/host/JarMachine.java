@@ -1,5 +1,6 @@
 package io.pbft.replica.host;
 
+import io.pbft.replica.service.JarHost;
 import io.pbft.replica.service.Permissions;
 import io.pbft.checkpoint.State;
 import io.pbft.checkpoint.StateView;
@@ -33,7 +34,7 @@ public record JarMachine(
         StateMachine inner,
         @Nullable JarRules rules,
         @Nullable ServiceProvider provider,
-        @Nullable ClassLoader loader) implements StateMachine {
+        @Nullable ClassLoader loader) implements JarHost.Machine {
     /** Applies only the limits. */
     public JarMachine(StateMachine inner, JarRules rules) {
         this(inner, rules, null, null);

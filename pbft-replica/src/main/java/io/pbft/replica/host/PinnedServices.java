@@ -376,7 +376,7 @@ public final class PinnedServices implements JarHost.ActiveJars {
     private record LoadedService(JarVersion jar, Optional<JarRules> rules, StateMachine machine) {}
 
     /** Fails every call. The state does not record whether a proposal or a repair has retired the service. */
-    private final class RetiredMachine implements StateMachine {
+    private final class RetiredMachine implements JarHost.Machine {
         private final String service;
 
         RetiredMachine(String service) {

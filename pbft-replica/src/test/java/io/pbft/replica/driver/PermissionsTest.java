@@ -209,4 +209,81 @@ class PermissionsTest {
         assertThat(new Host(6, machine).call(PUBLIC, issue))
                 .isEqualTo("[REJECTED] client 1 may not use keys that begin like this one");
     }
+
+    private static Rights only(String... operations) {
+        return Rights.ALL.withOperations(List.of(operations));
+    }
+
+    static Stream<StateMachine> typedAssemblies() {
+        StateMachine typed = new Certs().create();
+        return Stream.of(
+                named("certs", typed),
+                named("certs", jarOfLevel(7, typed)),
+                named("certs", jarOfLevel(5, Timers.over(Bundles.over(typed)))),
+                new Forwarding(named("certs", Releases.of("certs", 1, typed))),
+                Releases.of("all", 1, Timers.over(named("certs", typed))));
+    }
+
+    @ParameterizedTest
+    @MethodSource("typedAssemblies")
+    void limitedClientReachesOnlyItsOperations(StateMachine machine) {
+        Host host = new Host(7, machine);
+        Rights revoker = only("certs/Revoke", "other/Issue", "other/Has");
+        host.call(Rights.ALL, certs(new Certs.Issue("a")));
+
+        assertThat(host.call(revoker, certs(new Certs.Issue("b"))))
+                .startsWith("[NOT_PERMITTED] client 1 may not call Issue in the service certs.");
+        assertThat(host.call(revoker, certs(new Certs.Has("a")))).startsWith("[NOT_PERMITTED]");
+        assertThat(host.query(revoker, certs(new Certs.Has("a")))).startsWith("[NOT_PERMITTED]");
+        assertThat(host.call(only("other/Revoke"), certs(new Certs.Revoke("a")))).startsWith("[NOT_PERMITTED]");
+        assertThat(host.call(revoker, new KvOperation.Put(SECRET, SECRET).encode())).startsWith("[NOT_PERMITTED]");
+        assertThat(host.call(revoker, certs(new Certs.Revoke("a")))).isEqualTo("true");
+        assertThat(host.query(only("certs/Has"), certs(new Certs.Has("b")))).isEqualTo("false");
+    }
+
+    @Test
+    void limitHoldsForBundledAndScheduledOperations() {
+        Host host = new Host(7, Timers.over(Bundles.over(named("certs", new Certs().create()))));
+        Rights issuer = only("certs/Issue", "certs/Has");
+
+        assertThat(host.call(issuer, Bundle.of(List.of(certs(new Certs.Issue("a")), certs(new Certs.Revoke("b"))))))
+                .startsWith("[NOT_PERMITTED]");
+        host.call(issuer, inOneSecond(certs(new Certs.Issue("b"))));
+        assertThat(host.call(issuer, certs(new Certs.Has("a")))).isEqualTo("false");
+        host.call(issuer, inOneSecond(certs(new Certs.Revoke("b"))));
+        assertThat(host.call(issuer, certs(new Certs.Has("b")))).isEqualTo("true");
+        assertThat(host.call(issuer, Timer.SERVICE.encode(new Timer.Ask("t")))).contains("may not call Revoke");
+    }
+
+    static Stream<StateMachine> untypedAssemblies() {
+        StateMachine claimsChecks = new Plain() {
+            @Override
+            public boolean checksPermissions() {
+                return true;
+            }
+        };
+        return Stream.of(
+                new Plain(),
+                claimsChecks,
+                named("certs", claimsChecks),
+                named("certs", Guard.over(new Plain())),
+                named("certs", jarOfLevel(6, new Plain())),
+                named("certs", Releases.of("certs", 1, Timers.over(claimsChecks))),
+                named("certs", new Forwarding(new Certs().create())));
+    }
+
+    @ParameterizedTest
+    @MethodSource("untypedAssemblies")
+    void limitedClientReachesNoOtherCode(StateMachine machine) {
+        Host host = new Host(7, machine);
+
+        assertThat(host.call(only("certs/Has"), certs(new Certs.Has("a")))).contains("may not use untyped operations");
+        assertThat(host.query(only("certs/Has"), certs(new Certs.Has("a")))).contains("may not use untyped operations");
+    }
+
+    @Test
+    void typedServiceWithoutANameRejectsALimitedClient() {
+        assertThat(new Host(7, new Certs().create()).call(only("certs/Has"), TypedOperations.encode(new Certs.Has("a"))))
+                .startsWith("[NOT_PERMITTED]");
+    }
 }

@@ -14,6 +14,9 @@ import org.jspecify.annotations.Nullable;
 @ApiStatus.Internal
 @SuppressWarnings("exports")
 public interface JarHost {
+    /** The state machine of a pinned jar, which calls the jar's code only through {@link Permissions#enforce}. */
+    interface Machine extends StateMachine {}
+
     /** The jars that the replicated state names. */
     interface ActiveJars {
         /** Returns the state machine for a prefix, or null if that service has never had a pinned jar. */

@@ -173,6 +173,9 @@ public final class Services implements StateMachine {
         StateMachine machine = machineForPrefix(prefix);
         try {
             Operation own = stripPrefix(prefix, operation);
+            if (Permissions.isLimited(own)) {
+                own = Permissions.withinService(nameOf(prefix), own);
+            }
             return call.run(Permissions.enforce(machine, own), own, prefix);
         } catch (Denial denial) {
             throw denial.inService(nameOf(prefix));

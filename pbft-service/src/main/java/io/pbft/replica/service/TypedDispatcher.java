@@ -91,7 +91,7 @@ final class TypedDispatcher implements StateMachine {
             });
         }
         Object value = decode(operation);
-        return run(value, value instanceof Query ? new QueryContext(operation, state) : transaction);
+        return run(operation, value, value instanceof Query ? new QueryContext(operation, state) : transaction);
     }
 
     @Override
@@ -105,7 +105,7 @@ final class TypedDispatcher implements StateMachine {
                                     ? "a client that may only read cannot send it."
                                     : "it cannot be sent as a query."));
         }
-        return run(value, new QueryContext(operation, state));
+        return run(operation, value, new QueryContext(operation, state));
     }
 
     private Object decode(Operation operation) {
@@ -113,7 +113,8 @@ final class TypedDispatcher implements StateMachine {
     }
 
     @SuppressWarnings("NullAway") // The format accepts null for Void, and explains why it rejects any other null.
-    private Bytes run(Object value, QueryContext context) {
+    private Bytes run(Operation operation, Object value, QueryContext context) {
+        Permissions.requireOperation(operation, value.getClass());
         Handler handler = Objects.requireNonNull(handlers.get(value.getClass()));
         Format<Object> results = TypedOperations.results(value.getClass());
         return withCode(

@@ -1,5 +1,6 @@
 package io.pbft.replica.timer;
 
+import io.pbft.protocol.membership.Registration;
 import io.pbft.checkpoint.ServiceTimers;
 import io.pbft.checkpoint.SizeLimit;
 import io.pbft.checkpoint.State;
@@ -76,8 +77,9 @@ public final class TimerTable {
             WireWriter out = new WireWriter();
             out.bool(failed);
             out.i64(timeMillis);
-            out.bool(rights.readOnly());
+            out.u8(Registration.flagsOf(rights));
             out.list(rights.prefixes(), out::bytes);
+            Registration.putOperations(out, rights);
             out.bytes(content);
             return out.toBytes();
         }
@@ -86,11 +88,11 @@ public final class TimerTable {
             WireReader in = new WireReader(bytes);
             boolean failed = in.bool("failed");
             long timeMillis = in.i64("timeMillis");
-            boolean readOnly = in.bool("readOnly");
+            int flags = Registration.readFlags(in);
             List<Bytes> prefixes =
                     in.list("prefixes", bytes.size(), Integer.BYTES, () -> in.bytes("prefix", Limits.KEY_BYTES_MAX));
             return new Entry(
-                    failed, timeMillis, new Rights(readOnly, prefixes), in.bytes("content", Limits.VALUE_BYTES_MAX));
+                    failed, timeMillis, Registration.readRights(in, flags, prefixes), in.bytes("content", Limits.VALUE_BYTES_MAX));
         }
     }
 

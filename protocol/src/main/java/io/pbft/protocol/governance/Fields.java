@@ -88,7 +88,8 @@ final class Fields {
                 grant.put(out);
             } else if (value instanceof Rights rights) {
                 out.list(rights.prefixes(), out::bytes);
-                out.bool(rights.readOnly());
+                out.u8(Registration.flagsOf(rights));
+ Registration.putOperations(out, rights);
             } else {
                 ((ClientRecord) value).put(out);
             }
@@ -106,7 +107,7 @@ final class Fields {
     static Rights rights(WireReader in) {
         List<Bytes> prefixes =
                 list(in, Registration.PREFIXES_MAX, each -> each.bytes("prefix", Registration.PREFIX_BYTES_MAX));
-        return new Rights(in.bool("readOnly"), prefixes);
+        return Registration.readRights(in, Registration.readFlags(in), prefixes);
     }
 
     static String text(WireReader in) {

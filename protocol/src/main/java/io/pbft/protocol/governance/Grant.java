@@ -42,6 +42,11 @@ public record Grant(
         if (!rights.equals(Rights.ALL) && (services.contains("etcd") || services.contains("zookeeper"))) {
             throw new IllegalArgumentException("etcd and zookeeper serve only clients that may write all keys");
         }
+        for (String operation : rights.operations()) {
+            if (!services.contains(operation.substring(0, operation.indexOf('/')))) {
+                throw new IllegalArgumentException("the operation " + operation + " belongs to none of the grant's services");
+            }
+        }
     }
 
     /** Returns whether the grant permits a client with this owner and these permissions. It never permits an observer. */
@@ -52,6 +57,7 @@ public record Grant(
     public boolean covers(Rights requested) {
         List<Bytes> prefixes = requested.prefixes();
         return (requested.readOnly() || !rights.readOnly())
+ && rights.coverOperationsOf(requested)
                 && (prefixes.isEmpty()
                         ? rights.prefixes().isEmpty()
                         : prefixes.stream().allMatch(this::coversPrefix));

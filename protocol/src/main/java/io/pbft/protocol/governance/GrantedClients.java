@@ -44,9 +44,14 @@ public record GrantedClients(Map<Integer, Integer> quotaClients, Map<Integer, Li
 
     /** Fails an operation that can reach the unnamed service, unless the client may use that service. */
     public void checkUnnamedService(int client, Bytes payload) {
-        if (!mayUse(client, Bytes.EMPTY) && reachesUnnamed(payload, 0)) {
+        if (!mayUse(client, Bytes.EMPTY) && reachesUnnamed(payload)) {
             requireService(client, Bytes.EMPTY);
         }
+    }
+
+    /** Returns whether an operation, a part of it or the operation that it schedules names no service. */
+    public static boolean reachesUnnamed(Bytes payload) {
+        return reachesUnnamed(payload, 0);
     }
 
     private static boolean reachesUnnamed(Bytes payload, int depth) {

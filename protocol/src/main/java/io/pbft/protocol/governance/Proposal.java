@@ -1,5 +1,6 @@
 package io.pbft.protocol.governance;
 
+import java.util.stream.Stream;
 import io.pbft.crypto.Bytes;
 import io.pbft.crypto.Digest;
 import io.pbft.crypto.SignatureScheme;
@@ -99,6 +100,17 @@ public record Proposal(Digest clusterId, Digest charterId, long nonce, long expi
     @SuppressWarnings("exports")
     public boolean needsExtendedCharter() {
         return actions.stream().anyMatch(ActionCodec::isExtended);
+    }
+
+    /** Internal. Returns whether the proposal limits a client or a grant to operations. */
+    @ApiStatus.Internal
+    @SuppressWarnings("exports")
+    public boolean limitsOperations() {
+        return actions.stream()
+                .flatMap(action -> action instanceof Action.SetGrant set
+                        ? Stream.of(set.grant().rights())
+                        : ClientRecord.introducedBy(action).map(ClientRecord::rights).stream())
+                .anyMatch(rights -> !rights.operations().isEmpty());
     }
 
     /** Returns the first action if the proposal is made under a grant. */

@@ -81,7 +81,10 @@ public enum Feature {
     SUCCESSOR_ZXIDS(Release.V0_10),
 
     /** An embedded or unpinned service that does not check permissions itself gets a guard, and a denial has its own code. */
-    GUARDED_SERVICES(Release.V0_10);
+    GUARDED_SERVICES(Release.V0_10),
+
+    /** A client or a grant can be limited to named operations of typed services. */
+    OPERATION_LIMITS(Release.V0_10);
 
     private final Release release;
     private final String reportedName;

@@ -1,5 +1,6 @@
 package io.pbft.protocol.membership;
 
+import io.pbft.protocol.MalformedMessage;
 import io.pbft.crypto.Bytes;
 import io.pbft.crypto.PublicKey;
 import io.pbft.crypto.SignatureScheme;
@@ -22,6 +23,11 @@ public record Registration(
         int id, PublicKey key, String name, Rights rights, boolean active, long configuration, String owner) {
     /** The bit of the encoded read-only flag that announces an owner. Registrations without one keep their encoding. */
     private static final int HAS_OWNER_FLAG = 2;
+
+    /** The bit of an encoded read-only flag that announces a limit to operations. Releases before 0.10.0 reject it. */
+    private static final int HAS_OPERATIONS_FLAG = 4;
+
+    public static final int OPERATIONS_MAX = 64;
 
     public static final int NAME_BYTES_MAX = 128;
 
@@ -66,8 +72,9 @@ public record Registration(
         out.u32(id);
         putKey(out, key);
         out.bytes(Bytes.utf8(name));
-        out.u8((rights.readOnly() ? 1 : 0) | (owner.isEmpty() ? 0 : HAS_OWNER_FLAG));
+        out.u8(flagsOf(rights) | (owner.isEmpty() ? 0 : HAS_OWNER_FLAG));
         out.list(rights.prefixes(), out::bytes);
+        putOperations(out, rights);
         out.bool(active);
         out.i64(configuration);
         if (!owner.isEmpty()) {
@@ -88,12 +95,12 @@ public record Registration(
         if (!Bytes.utf8(name).equals(text)) {
             throw new IllegalArgumentException("name: expected UTF-8");
         }
-        int flags = in.u8("flags", 1 | HAS_OWNER_FLAG);
+        int flags = in.u8("flags", 1 | HAS_OWNER_FLAG | HAS_OPERATIONS_FLAG);
         return new Registration(
                 id,
                 key,
                 name,
-                readPermissions(in, (flags & 1) != 0),
+                readRights(in, flags, readPrefixes(in)),
                 in.bool("active"),
                 in.i64("number"),
                 (flags & HAS_OWNER_FLAG) == 0 ? "" : readOwner(in));
@@ -107,10 +114,37 @@ public record Registration(
         return owner;
     }
 
-    private static Rights readPermissions(WireReader in, boolean readOnly) {
-        List<Bytes> prefixes =
-                in.list("prefixes", PREFIXES_MAX, Integer.BYTES + 1, () -> in.bytes("prefix", PREFIX_BYTES_MAX));
-        return new Rights(readOnly, prefixes);
+    private static List<Bytes> readPrefixes(WireReader in) {
+        return in.list("prefixes", PREFIXES_MAX, Integer.BYTES + 1, () -> in.bytes("prefix", PREFIX_BYTES_MAX));
+    }
+
+    /** Returns the byte that holds the read-only flag in each encoding of rights. */
+    public static int flagsOf(Rights rights) {
+        return (rights.readOnly() ? 1 : 0) | (rights.operations().isEmpty() ? 0 : HAS_OPERATIONS_FLAG);
+    }
+
+    /** Reads the result of {@link #flagsOf}. */
+    public static int readFlags(WireReader in) {
+        int flags = in.u8("readOnly", 1 | HAS_OPERATIONS_FLAG);
+        if ((flags & HAS_OWNER_FLAG) != 0) {
+            throw new MalformedMessage(MalformedMessage.Reason.OUT_OF_RANGE, "readOnly: unknown flag");
+        }
+        return flags;
+    }
+
+    /** Ends an encoding of rights, whose flags and prefixes the caller has written. */
+    public static void putOperations(WireWriter out, Rights rights) {
+        if (!rights.operations().isEmpty()) {
+            out.list(rights.operations(), name -> out.bytes(Bytes.utf8(name)));
+        }
+    }
+
+    /** Completes rights with the operations that their flags announce. */
+    public static Rights readRights(WireReader in, int flags, List<Bytes> prefixes) {
+        Rights rights = new Rights((flags & 1) != 0, prefixes);
+        return (flags & HAS_OPERATIONS_FLAG) == 0
+                ? rights
+                : rights.withOperations(in.list("operations", OPERATIONS_MAX, 1, () -> in.bytes("operation", PREFIX_BYTES_MAX).toUtf8()));
     }
 
     public static void putKey(WireWriter out, PublicKey key) {

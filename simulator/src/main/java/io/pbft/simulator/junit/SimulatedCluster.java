@@ -178,6 +178,10 @@ public final class SimulatedCluster {
 
     /** Restricts a client. Every run then has this client, and at least three clients in total. */
     public SimulatedCluster rights(int client, Rights rights) {
+        if (!rights.operations().isEmpty()) {
+            throw new IllegalArgumentException("Cannot simulate a client that is limited to operations. Test it with"
+                    + " TestCluster or InMemoryState.");
+        }
         parties = parties.withRights(client, rights);
         return this;
     }

@@ -1,5 +1,6 @@
 package io.pbft.client.admin.internal;
 
+import io.pbft.protocol.membership.Feature;
 import io.pbft.client.admin.AdminException;
 import io.pbft.client.admin.AdminException.Reason;
 import io.pbft.crypto.Bytes;
@@ -52,6 +53,9 @@ public final class ClientChanges {
             throw new AdminException(
                     Reason.INVALID_REQUEST, "a client's name has at most " + Registration.NAME_BYTES_MAX + " bytes");
         }
+        if (!rights.operations().isEmpty()) {
+            requireOperationLimits();
+        }
         for (int attempt = 0; attempt < ADD_ATTEMPTS_MAX; attempt++) {
             RegistrySnapshot registry = connection.readRegistry();
             int id = checkedNextId(registry);
@@ -87,7 +91,20 @@ public final class ClientChanges {
         return result;
     }
 
+    /** Checks the feature level before a limit to operations is sent, because a replica of 0.9.0 would reject its whole batch. */
+    public void requireOperationLimits() {
+        if (!Feature.OPERATION_LIMITS.isActiveAt(new JarChanges(connection).featureLevel())) {
+            throw new AdminException(
+                    Reason.UNSAFE,
+                    "cannot limit a client to operations, because that needs feature level 7. Upgrade all replicas, and"
+                            + " run 'pbft upgrade activate --latest'");
+        }
+    }
+
     public void setRights(int id, Rights rights) {
+        if (!rights.operations().isEmpty()) {
+            requireOperationLimits();
+        }
         RegistrySnapshot registry = connection.readRegistry();
         Registration client = findActive(registry, id);
         submit(registry, new Registration(id, client.key(), client.name(), rights, true, client.configuration()));

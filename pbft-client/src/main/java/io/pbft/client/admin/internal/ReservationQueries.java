@@ -62,8 +62,11 @@ public record ReservationQueries(AdminConnection connection) {
         });
     }
 
-    /** Returns the reservations if the proposal restores an identity, and fails if the feature level is too low for that. */
+    /** Returns the reservations if the proposal restores an identity. Fails if the feature level is too low for the proposal. */
     Optional<Reservations> requireSupport(Proposal proposal) {
+        if (proposal.limitsOperations()) {
+            new ClientChanges(connection).requireOperationLimits();
+        }
         if (proposal.actions().stream().noneMatch(Action.RestoreIdentity.class::isInstance)) {
             return Optional.empty();
         }

@@ -110,7 +110,9 @@ final class AdminExecutor {
             return result(proposals.execute(seq, submit.approved(), timeMillis));
         }
         if (operation instanceof AdminOperation.ChangeRegistration make) {
-            AdminResult.Verdict verdict = rules.validate(make.approved(), timeMillis);
+            AdminResult.Verdict verdict = clients.acceptsOperationLimits || make.registration().rights().operations().isEmpty()
+                    ? rules.validate(make.approved(), timeMillis)
+                    : AdminResult.Verdict.NOT_POSSIBLE;
             if (verdict == AdminResult.Verdict.DONE) {
                 clients.register(make.approved());
             }

@@ -42,6 +42,9 @@ final class ClientActions {
     private final Grants grants = new Grants();
     private final List<Integer> changedKeys = new ArrayList<>();
 
+    /** Whether the feature level permits limiting a client or a grant to operations. */
+    boolean acceptsOperationLimits;
+
     final LedgerBudgets ledgerBudgets;
     final MemberIdentities identities;
 
@@ -59,6 +62,9 @@ final class ClientActions {
 
     /** Applies all actions, or none of them if one is invalid. */
     Verdict apply(Proposal proposal) {
+        if (proposal.limitsOperations() && !acceptsOperationLimits) {
+            return Verdict.NOT_POSSIBLE;
+        }
         Action.UseGrant use = proposal.grantUse().orElse(null);
         if (use == null) {
             return apply(proposal.actions(), proposal.expiresMillis());

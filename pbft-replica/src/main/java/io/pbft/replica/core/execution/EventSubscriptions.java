@@ -404,7 +404,7 @@ public final class EventSubscriptions {
         if (!rights.cover(subscribe.prefix()) && !rights.cover(Service.withoutPrefix(subscribe.prefix()))) {
             return new Events(subscribe, Availability.REFUSED, executed);
         }
-        if (!isWithinGrant(client, subscribe)) {
+        if (!rights.operations().isEmpty() || !isWithinGrant(client, subscribe)) {
             return new Events(subscribe, Availability.REFUSED, executed);
         }
         if (!state.eventLog.isEnabled()) {

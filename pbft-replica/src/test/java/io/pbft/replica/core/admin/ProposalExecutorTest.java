@@ -307,6 +307,20 @@ class ProposalExecutorTest {
         enact(new Action.Admit(name, key(keys), key(keys + " operator")));
     }
 
+    @Test
+    void limitToOperationsNeedsLevel7() {
+        Rights limited = Rights.ALL.withOperations(List.of("certs/Revoke"));
+        List<Action> actions = List.of(
+                new Action.AddClient(new ClientRecord(key("limited"), "", "a", limited), 0),
+                new Action.SetGrant(new Grant("a", List.of("certs"), limited, 1, 1, 1)));
+
+        featureLevel = 6;
+        assertThat(actions).allSatisfy(action -> assertThat(submit(action)).isEqualTo(Verdict.NOT_POSSIBLE));
+        featureLevel = 7;
+        assertThat(actions).allSatisfy(action -> assertThat(submit(action)).isEqualTo(Verdict.DONE));
+        assertThat(registry.permissions(0)).isEqualTo(limited);
+    }
+
     private Verdict restore(String identity) {
         return submit(new Action.RestoreIdentity(identity));
     }

@@ -141,6 +141,15 @@ class RegistryTest {
     }
 
     @Test
+    void limitToOperationsNeedsLevel7() {
+        Registration limited = new Registration(2, key(world, "new"), "", Rights.ALL.withOperations(List.of("a/B")), true, 0);
+        world.featureLevel = 6;
+        assertThat(make(limited)).isEqualTo(Verdict.NOT_POSSIBLE);
+        world.featureLevel = 7;
+        assertThat(make(limited)).isEqualTo(Verdict.DONE);
+    }
+
+    @Test
     void newClientIsServedUntilRevoked() {
         ask(2, "new", 1);
         assertThat(make(registration(2, key(world, "new"), 0))).isEqualTo(Verdict.DONE);
