@@ -134,8 +134,9 @@ public final class Passphrase {
     }
 
     KeyFileException mismatch(String where) {
-        return new KeyFileException("cannot decrypt " + where + " with " + this + ". Use the passphrase that encrypted"
-                + " this key" + (text.equals(text.strip()) ? "" : ". The given passphrase starts or ends with white space"));
+        return new KeyFileException(
+                "cannot decrypt " + where + " with " + this + ". Use the passphrase that encrypted" + " this key"
+                        + (text.equals(text.strip()) ? "" : ". The given passphrase starts or ends with white space"));
     }
 
     @Override

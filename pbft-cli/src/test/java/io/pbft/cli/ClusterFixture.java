@@ -2,16 +2,16 @@ package io.pbft.cli;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.pbft.cli.cluster.ClusterDirectory;
 import io.pbft.crypto.Digest;
+import io.pbft.crypto.Ed25519;
+import io.pbft.protocol.ClusterConfig;
 import io.pbft.protocol.membership.ClusterIds;
 import io.pbft.replica.server.ReplicaFolder;
-import io.pbft.crypto.Ed25519;
-import java.io.IOException;
-import java.nio.file.Files;
-import io.pbft.cli.cluster.ClusterDirectory;
-import io.pbft.protocol.ClusterConfig;
 import io.pbft.replica.server.net.FreePorts;
+import java.io.IOException;
 import java.net.InetSocketAddress;
+import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.stream.IntStream;
@@ -40,7 +40,12 @@ public final class ClusterFixture {
     public static void lowerGeneration(Path dir, int generation) throws IOException {
         Path file = dir.resolve("cluster.json");
         Digest id = ClusterConfig.read(file, new Ed25519()).clusterId();
-        Files.writeString(file, Files.readString(file).replace(id.toHex(), ClusterIds.withGeneration(id, generation).toHex()));
+        Files.writeString(
+                file,
+                Files.readString(file)
+                        .replace(
+                                id.toHex(),
+                                ClusterIds.withGeneration(id, generation).toHex()));
         for (int replica = 0; replica < 4; replica++) {
             ReplicaFolder.of(dir, replica).keepFirstCluster(ClusterConfig.read(file, new Ed25519()));
         }

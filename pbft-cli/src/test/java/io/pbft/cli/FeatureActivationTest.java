@@ -120,9 +120,13 @@ class FeatureActivationTest {
         run("client", "add", "--dir", dir, "--prefix", "a/");
 
         assertThat(activate(6).exit()).isZero();
-        assertThat(CommandRun.of("client", "add", "--dir", dir, "--operation", "a/B").err()).contains("needs feature level 7");
+        assertThat(CommandRun.of("client", "add", "--dir", dir, "--operation", "a/B")
+                        .err())
+                .contains("needs feature level 7");
         assertThat(activate(7).err()).contains("restricted clients [1]", "checksPermissions");
-        assertThat(CommandRun.of("upgrade", "activate", "--dir", dir, "--latest").err()).contains("restricted clients [1]");
+        assertThat(CommandRun.of("upgrade", "activate", "--dir", dir, "--latest")
+                        .err())
+                .contains("restricted clients [1]");
         run("upgrade", "activate", "--dir", dir, "--service", "pbft-features=7", "--accept-risks");
     }
 

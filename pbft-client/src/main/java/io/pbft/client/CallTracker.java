@@ -230,7 +230,9 @@ final class CallTracker {
             if (operation != null) {
                 fail(
                         operation.future(),
-                        outcomeUnknownException("the client stopped retransmitting it, because the replicas ended the session or did not answer for ten minutes", operation.future()));
+                        outcomeUnknownException(
+                                "the client stopped retransmitting it, because the replicas ended the session or did not answer for ten minutes",
+                                operation.future()));
             }
             return;
         }

@@ -56,7 +56,8 @@ class OversizedOperationTest {
 
     @Test
     void serviceOperationIsRefusedBeforeItIsCopied() {
-        var raw = new ServiceClient<>(client, Service.of(Format.bytes(), Format.bytes()).named("store"));
+        var raw = new ServiceClient<>(
+                client, Service.of(Format.bytes(), Format.bytes()).named("store"));
         var json = new ServiceClient<>(client, Service.of(Format.exactJson(Blob.class), Format.bytes()));
 
         assertRefusedWithoutACopy(() -> raw.call(large));

@@ -1,11 +1,11 @@
 package io.pbft.replica;
 
-import io.pbft.replica.service.Permissions;
 import io.pbft.checkpoint.ServiceTimers;
 import io.pbft.checkpoint.SizeLimit;
 import io.pbft.checkpoint.State;
 import io.pbft.checkpoint.StateView;
 import io.pbft.crypto.Bytes;
+import io.pbft.replica.service.Permissions;
 import java.nio.ByteBuffer;
 import java.util.List;
 import java.util.Optional;
@@ -114,13 +114,15 @@ public final class Releases implements StateMachine {
             // Even a read stores the version, and the size limit must not reject reads.
             state.sizeLimit().chargeTo(SizeLimit.NO_CLIENT, () -> storeVersion(releases.firstKey(), state));
         }
-        return Permissions.enforce(release(activeVersion(state)).machine(), operation).apply(operation, new ApplicationState(state, state));
+        return Permissions.enforce(release(activeVersion(state)).machine(), operation)
+                .apply(operation, new ApplicationState(state, state));
     }
 
     @Override
     public Bytes query(Operation operation, StateView state) {
         int version = isNewWithoutVersion1(state) ? releases.firstKey() : activeVersion(state);
-        return Permissions.enforce(release(version).machine(), operation).query(operation, new ApplicationState(state, null));
+        return Permissions.enforce(release(version).machine(), operation)
+                .query(operation, new ApplicationState(state, null));
     }
 
     @Override

@@ -1,15 +1,15 @@
 package io.pbft.protocol;
 
-import org.jspecify.annotations.Nullable;
-import org.jetbrains.annotations.ApiStatus;
-import java.util.regex.Pattern;
-import java.util.AbstractList;
 import static io.pbft.protocol.membership.Registration.OPERATIONS_MAX;
 import static io.pbft.protocol.membership.Registration.PREFIXES_MAX;
 import static io.pbft.protocol.membership.Registration.PREFIX_BYTES_MAX;
 
 import io.pbft.crypto.Bytes;
+import java.util.AbstractList;
 import java.util.List;
+import java.util.regex.Pattern;
+import org.jetbrains.annotations.ApiStatus;
+import org.jspecify.annotations.Nullable;
 
 /**
  * The permissions that administrators granted to a client. A custom service receives them with each operation. The
@@ -66,8 +66,9 @@ public record Rights(boolean readOnly, List<Bytes> prefixes) {
         }
         for (String name : operations) {
             if (!OPERATION.matcher(name).matches()) {
-                throw new IllegalArgumentException("expected an operation in the form SERVICE/RECORD, such as certs/Revoke,"
-                        + " found \"" + name.replaceAll("[^ -~]", "?") + "\"");
+                throw new IllegalArgumentException(
+                        "expected an operation in the form SERVICE/RECORD, such as certs/Revoke," + " found \""
+                                + name.replaceAll("[^ -~]", "?") + "\"");
             }
         }
         return new Rights(readOnly, new WithOperations(List.copyOf(prefixes), List.copyOf(operations)));
@@ -82,7 +83,8 @@ public record Rights(boolean readOnly, List<Bytes> prefixes) {
     @ApiStatus.Internal
     @SuppressWarnings("exports")
     public boolean coverOperationsOf(Rights other) {
-        return operations().isEmpty() || (!other.operations().isEmpty() && operations().containsAll(other.operations()));
+        return operations().isEmpty()
+                || (!other.operations().isEmpty() && operations().containsAll(other.operations()));
     }
 
     @Override

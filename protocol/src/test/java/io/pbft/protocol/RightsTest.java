@@ -42,16 +42,21 @@ class RightsTest {
     void servicesSeeTheJsonTextAndHashCodeOfRelease090() {
         Released released = new Released(true, PREFIXED.prefixes());
 
-        assertThat(Format.exactJson(Rights.class).encode(PREFIXED)).isEqualTo(Format.exactJson(Released.class).encode(released));
-        assertThat(PREFIXED).hasSameHashCodeAs(released).hasToString(released.toString().replace("Released", "Rights"));
+        assertThat(Format.exactJson(Rights.class).encode(PREFIXED))
+                .isEqualTo(Format.exactJson(Released.class).encode(released));
+        assertThat(PREFIXED)
+                .hasSameHashCodeAs(released)
+                .hasToString(released.toString().replace("Released", "Rights"));
     }
 
     @Test
     void grantCoversOnlyASubsetOfItsOperations() {
-        assertThat(grant(LIMITED).covers(PREFIXED.withOperations(List.of("certs/List")))).isTrue();
+        assertThat(grant(LIMITED).covers(PREFIXED.withOperations(List.of("certs/List"))))
+                .isTrue();
         assertThat(grant(PREFIXED).covers(LIMITED)).isTrue();
         assertThat(grant(LIMITED).covers(PREFIXED)).isFalse();
-        assertThat(grant(LIMITED).covers(PREFIXED.withOperations(List.of("certs/Get", "certs/Put")))).isFalse();
+        assertThat(grant(LIMITED).covers(PREFIXED.withOperations(List.of("certs/Get", "certs/Put"))))
+                .isFalse();
     }
 
     @Test

@@ -1,6 +1,5 @@
 package io.pbft.simulator;
 
-import io.pbft.protocol.membership.InitialServices;
 import io.pbft.crypto.Bytes;
 import io.pbft.crypto.PublicKey;
 import io.pbft.crypto.SignatureScheme;
@@ -11,6 +10,7 @@ import io.pbft.protocol.governance.Descriptor;
 import io.pbft.protocol.governance.Genesis;
 import io.pbft.protocol.governance.Proposal;
 import io.pbft.protocol.membership.Change.Approval;
+import io.pbft.protocol.membership.InitialServices;
 import io.pbft.protocol.service.JarVersion;
 import java.util.ArrayList;
 import java.util.HashMap;

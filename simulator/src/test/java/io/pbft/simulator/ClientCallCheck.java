@@ -133,7 +133,9 @@ final class ClientCallCheck {
                     || (mode == ReadMode.ORDERED
                             && (failure instanceof NotSentException || failure instanceof OutcomeUnknownException));
             if (!timedOut && (reply == null || !reply.result().equals(READ))) {
-                report(failure instanceof OverloadedException ? "backpressure" : "calls", "a read ends with " + failure);
+                report(
+                        failure instanceof OverloadedException ? "backpressure" : "calls",
+                        "a read ends with " + failure);
             }
         });
     }
@@ -141,7 +143,8 @@ final class ClientCallCheck {
     private CompletableFuture<Reply> track(CompletableFuture<Reply> call, Duration deadline) {
         openCallCount++;
         var unused = call.whenComplete((reply, failure) -> openCallCount--);
-        long millis = deadline.toMillis() + DEADLINE_TICKS * world.options().parameters().tickMillis();
+        long millis = deadline.toMillis()
+                + DEADLINE_TICKS * world.options().parameters().tickMillis();
         world.eventQueue().scheduleAfter(1_000 * millis, () -> {
             if (!call.isDone()) {
                 report("calls", "a call is still open after its deadline");

@@ -81,7 +81,8 @@ public final class ClientLoadScenario {
         ClusterConfig cluster = new ClusterConfig(
                 first.clusterId(),
                 first.replicas(),
-                List.of(new ClusterConfig.ClientInfo(0, world.scheme().signer(key).publicKey())),
+                List.of(new ClusterConfig.ClientInfo(
+                        0, world.scheme().signer(key).publicKey())),
                 first.parameters(),
                 first.administrators());
         ClientConfig config = ClientConfig.of(cluster, 0, key)

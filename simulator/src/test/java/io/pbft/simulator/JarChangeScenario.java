@@ -4,13 +4,12 @@ import static io.pbft.simulator.OutcomeCheck.require;
 import static io.pbft.simulator.RepairCluster.CORRECT;
 import static io.pbft.simulator.RepairCluster.SERVICE;
 
-import io.pbft.protocol.membership.Feature;
-import io.pbft.protocol.membership.OutcomeConfirmation;
 import io.pbft.checkpoint.State;
 import io.pbft.checkpoint.StateView;
 import io.pbft.crypto.Bytes;
 import io.pbft.protocol.governance.Action;
 import io.pbft.protocol.membership.FeatureLevel;
+import io.pbft.protocol.membership.OutcomeConfirmation;
 import io.pbft.protocol.service.Service;
 import io.pbft.replica.Operation;
 import io.pbft.replica.StateMachine;
@@ -106,7 +105,8 @@ public final class JarChangeScenario {
         long before = cluster.await(cluster.propose(upgradeTo(2))).seq() - 1;
         require(
                 before % cluster.genesis.parameters().checkpointInterval() == 0
-                        || CORRECT.stream().allMatch(id -> cluster.signed(id, before).isEmpty()),
+                        || CORRECT.stream()
+                                .allMatch(id -> cluster.signed(id, before).isEmpty()),
                 "an outdated change of a jar forces a checkpoint");
     }
 

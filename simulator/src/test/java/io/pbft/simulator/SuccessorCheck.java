@@ -85,7 +85,8 @@ final class SuccessorCheck {
     private static Optional<List<StateView.Entry>> inherit(
             ClusterConfig old, List<StateView.Entry> entries, ClusterConfig successor) {
         try {
-            return Optional.of(toList(new Inheritance(old, entries, EraConfig.of(successor), successor.clusterId()).entries()));
+            return Optional.of(
+                    toList(new Inheritance(old, entries, EraConfig.of(successor), successor.clusterId()).entries()));
         } catch (IllegalArgumentException refused) {
             return Optional.empty();
         }

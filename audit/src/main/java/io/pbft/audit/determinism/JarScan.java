@@ -1,13 +1,13 @@
 package io.pbft.audit.determinism;
 
-import io.pbft.support.jar.ServiceFiles;
-import io.pbft.support.CliException;
 import io.pbft.protocol.membership.FeatureLevel;
 import io.pbft.replica.host.HostedJar;
 import io.pbft.replica.host.environment.JarEnvironment;
 import io.pbft.replica.host.limits.AgreedCode;
 import io.pbft.replica.service.PinnedJar;
 import io.pbft.replica.service.ServiceProvider;
+import io.pbft.support.CliException;
+import io.pbft.support.jar.ServiceFiles;
 import io.pbft.support.text.TerminalText;
 import java.io.IOException;
 import java.io.InputStream;

@@ -1,10 +1,10 @@
 package io.pbft.audit.history;
 
-import io.pbft.protocol.Rights;
 import io.pbft.crypto.Bytes;
 import io.pbft.crypto.Digest;
 import io.pbft.crypto.PublicKey;
 import io.pbft.crypto.Signature;
+import io.pbft.protocol.Rights;
 import io.pbft.support.text.Literal;
 import java.lang.reflect.RecordComponent;
 import java.util.Collection;

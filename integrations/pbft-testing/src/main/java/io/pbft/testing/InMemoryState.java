@@ -93,7 +93,9 @@ public final class InMemoryState implements State {
     }
 
     private StateMachine limited(StateMachine machine) {
-        return machine instanceof JarMachine ? machine : new JarMachine(machine, limits.isEmpty() ? null : rules(), null, null);
+        return machine instanceof JarMachine
+                ? machine
+                : new JarMachine(machine, limits.isEmpty() ? null : rules(), null, null);
     }
 
     private StateMachine machineOf(TypedService service) {

@@ -1,14 +1,12 @@
 package io.pbft.testing;
 
-import java.util.Set;
-import io.pbft.protocol.BuiltInService;
-import io.pbft.protocol.membership.InitialServices;
 import io.pbft.client.ClientConfig;
 import io.pbft.client.admin.AdminClient;
 import io.pbft.client.admin.ProposalResult;
 import io.pbft.crypto.Ed25519;
 import io.pbft.crypto.KeyFiles;
 import io.pbft.crypto.PublicKey;
+import io.pbft.protocol.BuiltInService;
 import io.pbft.protocol.ClusterConfig;
 import io.pbft.protocol.Rights;
 import io.pbft.protocol.governance.Action;
@@ -16,6 +14,7 @@ import io.pbft.protocol.governance.ClientRecord;
 import io.pbft.protocol.governance.Descriptor;
 import io.pbft.protocol.governance.Organization;
 import io.pbft.protocol.governance.Proposal;
+import io.pbft.protocol.membership.InitialServices;
 import io.pbft.protocol.service.JarVersion;
 import io.pbft.replica.server.ReplicaFolder;
 import io.pbft.simulator.Consortium;
@@ -27,6 +26,7 @@ import java.nio.file.Path;
 import java.security.SecureRandom;
 import java.time.Duration;
 import java.util.List;
+import java.util.Set;
 import java.util.function.Function;
 
 /** Acts for all organizations of a {@link TestCluster} with a charter. Not thread-safe. */
@@ -43,7 +43,12 @@ final class TestGovernance {
         List<Descriptor.Replica> replicas = administered.replicas().stream()
                 .map(replica -> new Descriptor.Replica(replica.host(), replica.port(), replica.publicKey()))
                 .toList();
-        config = consortium.found(founders, replicas, administered.parameters(), jars, new InitialServices(Set.of(BuiltInService.GUEST), true));
+        config = consortium.found(
+                founders,
+                replicas,
+                administered.parameters(),
+                jars,
+                new InitialServices(Set.of(BuiltInService.GUEST), true));
         config.write(directory.resolve("cluster.json"));
         administered
                 .replicas()

@@ -3,7 +3,6 @@ package io.pbft.testing;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import io.pbft.protocol.membership.InitialServices;
 import io.pbft.client.ClientConfig;
 import io.pbft.client.PbftClient;
 import io.pbft.client.admin.AdminClient;
@@ -33,6 +32,7 @@ import io.pbft.protocol.governance.Proposal;
 import io.pbft.protocol.membership.AdminOperation;
 import io.pbft.protocol.membership.AdminResult;
 import io.pbft.protocol.membership.AdminResult.Verdict;
+import io.pbft.protocol.membership.InitialServices;
 import io.pbft.protocol.membership.KeyRenewal;
 import io.pbft.protocol.membership.Plan;
 import io.pbft.protocol.membership.RecoveryAgentIds;
@@ -178,7 +178,8 @@ class CharterClusterTest {
         List<Descriptor> founders = IntStream.range(0, 4)
                 .mapToObj(id -> descriptor(Character.toString('a' + id), ports.get(id)))
                 .toList();
-        ClusterConfig genesis = Genesis.build(founders, 3, ProtocolParameters.NEW_CLUSTER, List.of(), InitialServices.ALL);
+        ClusterConfig genesis =
+                Genesis.build(founders, 3, ProtocolParameters.NEW_CLUSTER, List.of(), InitialServices.ALL);
         for (int id = 0; id < 4; id++) {
             createFolder(id, founders.get(id).name());
             start(genesis, id);

@@ -25,7 +25,6 @@ import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.security.SecureRandom;
-import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.Callable;
@@ -130,8 +129,7 @@ public final class ClientCommand extends CommandGroup {
             }
             long quotaBytes = StateLimitCommand.parseSize("--quota", quota);
             if (grantOptions.isRequested(proposal)) {
-                return grantOptions.apply(
-                        proposal, String::valueOf, (admin, grant, key) -> addition(grant, key));
+                return grantOptions.apply(proposal, String::valueOf, (admin, grant, key) -> addition(grant, key));
             }
             if (proposal.isRequested()) {
                 return proposal.write(admin -> List.of(new Action.AddClient(
@@ -169,7 +167,7 @@ public final class ClientCommand extends CommandGroup {
         }
 
         private Action addition(Grant grant, PublicKey key) {
- Rights rights = restrictions.orElse(grant.rights());
+            Rights rights = restrictions.orElse(grant.rights());
             return new Action.AddClient(new ClientRecord(key, name, grant.organization(), rights), 0);
         }
 

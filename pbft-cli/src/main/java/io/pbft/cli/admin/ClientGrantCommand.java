@@ -3,7 +3,6 @@ package io.pbft.cli.admin;
 import io.pbft.cli.cluster.ClusterDirOption;
 import io.pbft.cli.governance.AppendOption;
 import io.pbft.cli.governance.ProposeOptions;
-import io.pbft.crypto.Bytes;
 import io.pbft.protocol.Rights;
 import io.pbft.protocol.governance.Action;
 import io.pbft.protocol.governance.Grant;
@@ -72,7 +71,9 @@ final class ClientGrantCommand implements Callable<Integer> {
     public Integer call() {
         long bytes = StateLimitCommand.parseSize("--quota", quota);
         Rights rights = restrictions.orElse(Rights.ALL);
-        if (withdraw ? !services.isEmpty() || !rights.equals(Rights.ALL) || bytes > 0 : services.isEmpty() || bytes == 0) {
+        if (withdraw
+                ? !services.isEmpty() || !rights.equals(Rights.ALL) || bytes > 0
+                : services.isEmpty() || bytes == 0) {
             throw CliException.usage("expected either --service and a --quota above 0, or only --withdraw");
         }
         return append.write(proposal, admin -> {

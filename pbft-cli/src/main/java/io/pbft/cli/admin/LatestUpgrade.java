@@ -1,14 +1,10 @@
 package io.pbft.cli.admin;
 
-import io.pbft.replica.server.status.HealthReport;
-import java.util.function.Predicate;
-import java.util.Map;
-import io.pbft.protocol.membership.OutcomeConfirmation;
-import io.pbft.client.admin.internal.DataRisks;
 import com.fasterxml.jackson.databind.node.ArrayNode;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import io.pbft.cli.governance.ProposeOptions;
 import io.pbft.cli.governance.StallRisks;
+import io.pbft.client.admin.internal.DataRisks;
 import io.pbft.client.admin.internal.Reconfiguration;
 import io.pbft.client.admin.internal.ServiceActivation;
 import io.pbft.protocol.ClusterConfig;
@@ -18,13 +14,17 @@ import io.pbft.protocol.legacy.LayerChecks;
 import io.pbft.protocol.membership.ClusterIds;
 import io.pbft.protocol.membership.Feature;
 import io.pbft.protocol.membership.FeatureLevel;
+import io.pbft.protocol.membership.OutcomeConfirmation;
+import io.pbft.replica.server.status.HealthReport;
 import io.pbft.replica.server.status.ProbeResult;
 import io.pbft.support.Exit;
 import io.pbft.support.text.Json;
 import java.io.PrintWriter;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Map;
 import java.util.Objects;
+import java.util.function.Predicate;
 import picocli.CommandLine;
 
 /**
@@ -66,7 +66,8 @@ final class LatestUpgrade {
                 FeatureLevel.NEWEST,
                 "Activates the features that docs/reference/older-releases.md lists for each level. A pinned jar keeps"
                         + " its level until you activate its next version.");
-        if (countReports(report -> report.status().services().hasEmbedded()) >= cluster.quorum().weak()) {
+        if (countReports(report -> report.status().services().hasEmbedded())
+                >= cluster.quorum().weak()) {
             addVersion(
                     OutcomeConfirmation.SERVICE,
                     OutcomeConfirmation.JARS_ONLY,
@@ -106,7 +107,11 @@ final class LatestUpgrade {
     }
 
     private long countReports(Predicate<HealthReport> condition) {
-        return replicas.stream().map(ProbeResult::report).filter(Objects::nonNull).filter(condition).count();
+        return replicas.stream()
+                .map(ProbeResult::report)
+                .filter(Objects::nonNull)
+                .filter(condition)
+                .count();
     }
 
     private void addVersion(String service, int lowest, int latest, String effect) {

@@ -30,7 +30,9 @@ final class RightsOptions {
         try {
             Rights rights = new Rights(
                     readOnly || defaults.readOnly(),
-                    prefixes.isEmpty() ? defaults.prefixes() : prefixes.stream().map(Bytes::utf8).toList());
+                    prefixes.isEmpty()
+                            ? defaults.prefixes()
+                            : prefixes.stream().map(Bytes::utf8).toList());
             option = "--operation";
             List<String> allowed = operations.isEmpty() ? defaults.operations() : operations;
             return allowed.isEmpty() ? rights : rights.withOperations(allowed);

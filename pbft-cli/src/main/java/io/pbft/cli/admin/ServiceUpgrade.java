@@ -1,10 +1,10 @@
 package io.pbft.cli.admin;
 
-import io.pbft.cli.support.RiskOptions;
-import io.pbft.client.admin.internal.DataRisks;
 import io.pbft.cli.cluster.ClusterDirectory;
 import io.pbft.cli.cluster.StatusCollector;
 import io.pbft.cli.service.WorkLimitOptions;
+import io.pbft.cli.support.RiskOptions;
+import io.pbft.client.admin.internal.DataRisks;
 import io.pbft.client.admin.internal.ServiceActivation;
 import io.pbft.protocol.ClusterConfig;
 import io.pbft.protocol.membership.ReplicaSummary;

@@ -1,6 +1,5 @@
 package io.pbft.cli.backup;
 
-import io.pbft.protocol.membership.InitialServices;
 import io.pbft.checkpoint.tree.StateEntry;
 import io.pbft.cli.cluster.ClusterDirOption;
 import io.pbft.cli.cluster.ClusterDirectory;
@@ -8,6 +7,7 @@ import io.pbft.cli.cluster.LayoutOptions;
 import io.pbft.cli.support.RiskOptions;
 import io.pbft.protocol.BuiltInService;
 import io.pbft.protocol.ClusterConfig;
+import io.pbft.protocol.membership.InitialServices;
 import io.pbft.support.CliException;
 import io.pbft.support.Exit;
 import io.pbft.support.text.Phrases;
@@ -79,7 +79,8 @@ public final class ImportZookeeperCommand implements Callable<Integer> {
             throw CliException.usage("Cannot import " + source + ", because it does not exist.");
         }
         ClusterDirectory directory = dir.clusterDirectory();
-        ClusterDirectory.Layout planned = layoutOptions.layout().withServices(new InitialServices(Set.of(BuiltInService.GUEST), false));
+        ClusterDirectory.Layout planned =
+                layoutOptions.layout().withServices(new InitialServices(Set.of(BuiltInService.GUEST), false));
         risks.confirm(RiskOptions.wildcardRisks(planned.replicaAddresses()));
         // Read and validate everything first, so that bad input leaves nothing behind.
         ImportedTree tree = readTree();

@@ -125,8 +125,7 @@ public final class RestoreCommand implements Callable<Integer> {
                 ClusterConfig source = check(copy, known, planned);
                 RestoreResult[] restored = new RestoreResult[1];
                 ClusterConfig cluster = clusterDir.create(
-                        clients.addTo(planned, source)
-                                .withServices(ClusterIds.initialServices(source.clusterId())),
+                        clients.addTo(planned, source).withServices(ClusterIds.initialServices(source.clusterId())),
                         created -> restored[0] = restore(copy, clusterDir, created, known));
                 print(clusterDir, cluster, restored[0]);
                 if (source.charter().exists()) {

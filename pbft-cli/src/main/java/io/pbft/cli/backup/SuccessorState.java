@@ -1,9 +1,5 @@
 package io.pbft.cli.backup;
 
-import io.pbft.zookeeper.tree.TreeRequest;
-import io.pbft.zookeeper.tree.internal.RestoredTree;
-import io.pbft.replica.service.Services;
-import io.pbft.protocol.membership.Feature;
 import io.pbft.checkpoint.StateView;
 import io.pbft.checkpoint.io.Directories;
 import io.pbft.cli.support.InputFile;
@@ -13,15 +9,19 @@ import io.pbft.crypto.io.DurableFiles;
 import io.pbft.protocol.ClusterConfig;
 import io.pbft.protocol.Predecessor;
 import io.pbft.protocol.membership.EraConfig;
+import io.pbft.protocol.membership.Feature;
 import io.pbft.protocol.membership.RecoveredBatches;
 import io.pbft.replica.core.admin.Inheritance;
 import io.pbft.replica.core.execution.Execution;
 import io.pbft.replica.ledger.replay.ReplayBackup;
 import io.pbft.replica.server.ReplicaFolder;
 import io.pbft.replica.server.disk.BackupFile;
+import io.pbft.replica.service.Services;
 import io.pbft.support.CliException;
 import io.pbft.support.cluster.KnownEras;
 import io.pbft.support.text.Phrases;
+import io.pbft.zookeeper.tree.TreeRequest;
+import io.pbft.zookeeper.tree.internal.RestoredTree;
 import java.io.DataInputStream;
 import java.io.IOException;
 import java.io.PrintWriter;
@@ -181,7 +181,8 @@ public record SuccessorState(
             system.putAll(inheritance[0].entries());
             EtcdRestoreMigration.apply(state, true, millis);
             if (Feature.SUCCESSOR_ZXIDS.isInitialIn(genesis.clusterId())) {
-                Services.migration(TreeRequest.SERVICE, tree -> RestoredTree.advance(tree, millis)).accept(state);
+                Services.migration(TreeRequest.SERVICE, tree -> RestoredTree.advance(tree, millis))
+                        .accept(state);
             }
         });
         RecoveredBatches recovered = replay.result();

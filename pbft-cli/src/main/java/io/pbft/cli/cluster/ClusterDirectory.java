@@ -1,6 +1,5 @@
 package io.pbft.cli.cluster;
 
-import io.pbft.protocol.membership.InitialServices;
 import io.pbft.client.ClientConfig;
 import io.pbft.crypto.Bytes;
 import io.pbft.crypto.Ed25519;
@@ -8,7 +7,6 @@ import io.pbft.crypto.KeyFiles;
 import io.pbft.crypto.PublicKey;
 import io.pbft.crypto.io.DurableFiles;
 import io.pbft.protocol.Administrators;
-import io.pbft.protocol.BuiltInService;
 import io.pbft.protocol.ClusterConfig;
 import io.pbft.protocol.ClusterConfig.ClientInfo;
 import io.pbft.protocol.ClusterConfig.ReplicaInfo;
@@ -16,6 +14,7 @@ import io.pbft.protocol.ConfigException;
 import io.pbft.protocol.Limits;
 import io.pbft.protocol.ProtocolParameters;
 import io.pbft.protocol.membership.ClusterIds;
+import io.pbft.protocol.membership.InitialServices;
 import io.pbft.protocol.wire.Addresses;
 import io.pbft.replica.server.ReplicaFolder;
 import io.pbft.replica.server.files.DirectoryMarkers;
@@ -32,7 +31,6 @@ import java.security.SecureRandom;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
-import java.util.Set;
 import java.util.function.Consumer;
 import java.util.stream.Stream;
 import org.slf4j.Logger;
@@ -48,10 +46,7 @@ public record ClusterDirectory(Path path) {
 
     /** The replica addresses, client count and services of a new cluster, and whether it has a ledger. */
     public record Layout(
-            List<InetSocketAddress> replicaAddresses,
-            int clientCount,
-            InitialServices services,
-            boolean ledger) {
+            List<InetSocketAddress> replicaAddresses, int clientCount, InitialServices services, boolean ledger) {
         public Layout {
             replicaAddresses = List.copyOf(replicaAddresses);
         }

@@ -86,8 +86,7 @@ public final class InitCommand implements Callable<Integer> {
     @Override
     public Integer call() {
         ClusterDirectory directory = dir.clusterDirectory();
-        ClusterDirectory.Layout planned =
-                layoutOptions.layout().withServices(ServiceNames.initial(services));
+        ClusterDirectory.Layout planned = layoutOptions.layout().withServices(ServiceNames.initial(services));
         Optional<Deployment> deployment = containers.deployment();
         int replicas = planned.replicaAddresses().size();
         requireOneKeyPerReplica(replicas);

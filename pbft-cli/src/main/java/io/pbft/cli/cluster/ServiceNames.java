@@ -1,7 +1,7 @@
 package io.pbft.cli.cluster;
 
-import io.pbft.protocol.membership.InitialServices;
 import io.pbft.protocol.BuiltInService;
+import io.pbft.protocol.membership.InitialServices;
 import io.pbft.support.CliException;
 import java.util.Arrays;
 import java.util.EnumSet;

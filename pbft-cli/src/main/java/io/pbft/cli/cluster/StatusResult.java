@@ -44,7 +44,8 @@ public record StatusResult(int id, @Nullable ReplicaStatus status, String proble
     /** Returns the address of the replica's status page, if the process that responded runs in this directory. */
     public Optional<String> localPage(ClusterDirectory directory) {
         try {
-            return Optional.of(AdminEndpoint.readAddress(ReplicaFolder.of(directory.path(), id).admin()))
+            return Optional.of(AdminEndpoint.readAddress(
+                            ReplicaFolder.of(directory.path(), id).admin()))
                     .filter(address -> status != null && status.pid() == address.pid())
                     .map(address -> "http://127.0.0.1:" + address.port() + "/ui");
         } catch (IOException notRunningHere) {

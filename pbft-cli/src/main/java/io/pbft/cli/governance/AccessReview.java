@@ -156,7 +156,7 @@ public final class AccessReview {
 
     private static boolean includes(Rights before, Rights after) {
         return (after.readOnly() || !before.readOnly())
- && before.coverOperationsOf(after)
+                && before.coverOperationsOf(after)
                 && (after.prefixes().isEmpty()
                         ? before.prefixes().isEmpty()
                         : after.prefixes().stream().allMatch(before::cover));

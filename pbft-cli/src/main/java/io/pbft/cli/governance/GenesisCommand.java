@@ -1,12 +1,11 @@
 package io.pbft.cli.governance;
 
-import io.pbft.protocol.BuiltInService;
-import io.pbft.cli.cluster.ServiceNames;
 import io.pbft.audit.determinism.JarScan;
 import io.pbft.cli.backup.JournalOptions;
 import io.pbft.cli.backup.SuccessorState;
 import io.pbft.cli.cluster.ClusterDirOption;
 import io.pbft.cli.cluster.ClusterDirectory;
+import io.pbft.cli.cluster.ServiceNames;
 import io.pbft.cli.cluster.UnassignedKeyStore;
 import io.pbft.cli.support.CommandGroup;
 import io.pbft.cli.support.RiskOptions;
@@ -14,6 +13,7 @@ import io.pbft.crypto.Bytes;
 import io.pbft.crypto.Ed25519;
 import io.pbft.crypto.io.DurableFiles;
 import io.pbft.protocol.Administrators;
+import io.pbft.protocol.BuiltInService;
 import io.pbft.protocol.ClusterConfig;
 import io.pbft.protocol.ClusterConfig.ReplicaInfo;
 import io.pbft.protocol.Era;
@@ -123,11 +123,13 @@ public final class GenesisCommand extends CommandGroup {
                 throw CliException.usage("--service: a successor keeps the jars of its backup. Propose changes later");
             }
             if (successor.isPresent() && !services.isEmpty()) {
-                throw CliException.usage("--services: a successor keeps the services of its backup. Propose changes later");
+                throw CliException.usage(
+                        "--services: a successor keeps the services of its backup. Propose changes later");
             }
             if (services.contains(BuiltInService.GUEST.serviceName())) {
-                throw CliException.usage("--services: a genesis cannot enable guests, because the organization that registers"
-                        + " client 0 would manage all of them. Propose 'pbft service enable guest' once that client exists");
+                throw CliException.usage(
+                        "--services: a genesis cannot enable guests, because the organization that registers"
+                                + " client 0 would manage all of them. Propose 'pbft service enable guest' once that client exists");
             }
             ReviewText review;
             ClusterConfig genesis;

@@ -98,7 +98,8 @@ public final class GrantReport {
                     + before.prefixes().stream().map(ReviewText::quote).toList() + ".");
         }
         if (!before.coverOperationsOf(grant.rights())) {
-            text.risk("The new grant opens " + (grant.rights().operations().isEmpty() ? "all" : "more") + " operations to "
+            text.risk("The new grant opens " + (grant.rights().operations().isEmpty() ? "all" : "more")
+                    + " operations to "
                     + grant.organization() + ". To keep its present access, pass --operation for each of "
                     + before.operations() + ".");
         }

@@ -1,6 +1,5 @@
 package io.pbft.cli.governance;
 
-import io.pbft.protocol.membership.OutcomeConfirmation;
 import com.fasterxml.jackson.databind.JsonNode;
 import io.pbft.cli.service.JarRisks;
 import io.pbft.cli.service.WorkLimitOptions;
@@ -20,6 +19,7 @@ import io.pbft.protocol.governance.Organization;
 import io.pbft.protocol.governance.Proposal;
 import io.pbft.protocol.membership.EraConfig;
 import io.pbft.protocol.membership.FeatureLevel;
+import io.pbft.protocol.membership.OutcomeConfirmation;
 import io.pbft.protocol.membership.ParameterValues;
 import io.pbft.protocol.membership.RecoveryPolicy;
 import io.pbft.protocol.service.WorkLimits;
@@ -328,7 +328,8 @@ final class ProposalReview {
         WorkLimitOptions.noteOnActivation(activate.service(), activate.fromVersion(), activate.toVersion())
                 .ifPresent(text::note);
         if (activate.equals(OutcomeConfirmation.ACTIVATION)) {
-            text.note("Replicas will confirm the outcome of every batch, which adds latency. This needs feature level 7.");
+            text.note(
+                    "Replicas will confirm the outcome of every batch, which adds latency. This needs feature level 7.");
         } else if (!activate.service().equals(FeatureLevel.SERVICE)) {
             text.note("Unless the service is built in, this proposal does not name its code. A pinned jar would.");
         } else if (activate.toVersion() > FeatureLevel.NEWEST) {

@@ -77,7 +77,7 @@ final class ReviewText {
                 "access",
                 (rights.readOnly() ? "reads " : "reads and writes ")
                         + (rights.prefixes().isEmpty() ? "all keys" : "keys with these prefixes")
- + (rights.operations().isEmpty() ? "" : ", but only through these operations"));
+                        + (rights.operations().isEmpty() ? "" : ", but only through these operations"));
         rights.prefixes().forEach(prefix -> value("prefix", quote(prefix)));
         rights.operations().forEach(name -> value("operation", name));
     }

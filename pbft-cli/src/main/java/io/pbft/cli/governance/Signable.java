@@ -1,6 +1,5 @@
 package io.pbft.cli.governance;
 
-import io.pbft.protocol.membership.ClusterIds;
 import com.fasterxml.jackson.databind.JsonNode;
 import io.pbft.cli.support.RiskOptions;
 import io.pbft.crypto.Bytes;
@@ -16,6 +15,7 @@ import io.pbft.protocol.governance.Organization;
 import io.pbft.protocol.governance.Proposal;
 import io.pbft.protocol.legacy.LayerChecks;
 import io.pbft.protocol.membership.Change.Approval;
+import io.pbft.protocol.membership.ClusterIds;
 import io.pbft.protocol.membership.EraConfig;
 import io.pbft.protocol.membership.Feature;
 import io.pbft.protocol.membership.FeatureLevel;
@@ -128,7 +128,8 @@ record Signable(
             }
         }
         if (genesis.era().predecessor().isEmpty()) {
-            text.line("Run the services " + ClusterIds.initialServices(genesis.clusterId()).toOption());
+            text.line("Run the services "
+                    + ClusterIds.initialServices(genesis.clusterId()).toOption());
         }
         for (JarVersion jar : genesis.era().genesisJars()) {
             text.line("Start with " + jar.describe());

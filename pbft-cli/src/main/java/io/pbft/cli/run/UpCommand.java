@@ -1,6 +1,5 @@
 package io.pbft.cli.run;
 
-import io.pbft.protocol.membership.InitialServices;
 import io.pbft.cli.cluster.ClusterDirectory;
 import io.pbft.cli.cluster.InitCommand;
 import io.pbft.cli.cluster.LayoutOptions;
@@ -14,6 +13,7 @@ import io.pbft.protocol.BuiltInService;
 import io.pbft.protocol.ClusterConfig;
 import io.pbft.protocol.Limits;
 import io.pbft.protocol.Quorum;
+import io.pbft.protocol.membership.InitialServices;
 import io.pbft.protocol.service.JarVersion;
 import io.pbft.protocol.wire.Addresses;
 import io.pbft.replica.server.ReplicaFolder;
@@ -254,7 +254,13 @@ public final class UpCommand implements Callable<Integer> {
         if (!Files.exists(local.marker())) {
             try {
                 new LocalFounding(local, (CommandRunner) spec.root().userObject())
-                        .found(names, layout.get().withLedger(ledger).withServices(InitialServices.KEY_VALUE.withEmbedded(services.hasUnpinnedJar())), services.firstVersionFiles());
+                        .found(
+                                names,
+                                layout.get()
+                                        .withLedger(ledger)
+                                        .withServices(
+                                                InitialServices.KEY_VALUE.withEmbedded(services.hasUnpinnedJar())),
+                                services.firstVersionFiles());
             } catch (IOException e) {
                 throw CliException.usage(
                         "cannot found a cluster in " + local.path() + ": " + Phrases.describeFileError(e), e);
@@ -269,7 +275,8 @@ public final class UpCommand implements Callable<Integer> {
 
     private ClusterConfig createCluster(ClusterDirectory directory, ClusterDirectory.Layout layout) {
         ClusterConfig created = directory.create(
-                layout.withLedger(ledger).withServices(new InitialServices(Set.of(BuiltInService.GUEST), services.hasUnpinnedJar())),
+                layout.withLedger(ledger)
+                        .withServices(new InitialServices(Set.of(BuiltInService.GUEST), services.hasUnpinnedJar())),
                 config -> markFirstStart(directory));
         printMessage(
                 "created a cluster of " + InitCommand.describeQuorum(created.quorum()) + " in " + directory.path());

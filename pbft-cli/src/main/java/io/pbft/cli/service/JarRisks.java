@@ -1,12 +1,12 @@
 package io.pbft.cli.service;
 
-import io.pbft.protocol.membership.Feature;
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import io.pbft.client.admin.internal.DataRisks;
 import io.pbft.crypto.Digest;
 import io.pbft.protocol.Quorum;
 import io.pbft.protocol.governance.Action;
+import io.pbft.protocol.membership.Feature;
 import io.pbft.protocol.membership.FeatureLevel;
 import io.pbft.protocol.membership.ServiceReport;
 import io.pbft.protocol.membership.ServiceReport.Entry;

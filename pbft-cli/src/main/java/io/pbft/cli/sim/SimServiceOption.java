@@ -1,6 +1,5 @@
 package io.pbft.cli.sim;
 
-import io.pbft.protocol.membership.InitialServices;
 import io.pbft.audit.determinism.JarScan;
 import io.pbft.audit.determinism.JvmComparison;
 import io.pbft.audit.determinism.Workload;
@@ -8,6 +7,7 @@ import io.pbft.cli.service.ServiceOptions;
 import io.pbft.crypto.Bytes;
 import io.pbft.crypto.Digest;
 import io.pbft.protocol.membership.ClusterIds;
+import io.pbft.protocol.membership.InitialServices;
 import io.pbft.protocol.membership.JarRules;
 import io.pbft.protocol.service.Service;
 import io.pbft.replica.StateMachine;

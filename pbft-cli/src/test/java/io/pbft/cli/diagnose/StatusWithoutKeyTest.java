@@ -62,7 +62,8 @@ class StatusWithoutKeyTest {
                 .doesNotContain("if their own reports", "Not all peers")
                 .containsOnlyOnce("Status page")
                 .contains("Status page of replica 1: http://127.0.0.1:"
-                        + AdminEndpoint.readAddress(ReplicaFolder.of(host, 1).admin()).port() + "/ui");
+                        + AdminEndpoint.readAddress(ReplicaFolder.of(host, 1).admin())
+                                .port() + "/ui");
     }
 
     @Test

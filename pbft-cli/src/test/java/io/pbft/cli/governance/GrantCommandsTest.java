@@ -1,8 +1,5 @@
 package io.pbft.cli.governance;
 
-import io.pbft.replica.service.TypedService;
-import io.pbft.protocol.service.Query;
-import io.pbft.client.service.TypedClient;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
@@ -15,16 +12,19 @@ import io.pbft.client.Following;
 import io.pbft.client.PbftClient;
 import io.pbft.client.PbftException;
 import io.pbft.client.ReadMode;
+import io.pbft.client.service.TypedClient;
 import io.pbft.crypto.Bytes;
 import io.pbft.protocol.Emitted;
 import io.pbft.protocol.Place;
 import io.pbft.protocol.kv.KvOperation;
 import io.pbft.protocol.service.Bundle;
+import io.pbft.protocol.service.Query;
 import io.pbft.protocol.service.Service;
 import io.pbft.replica.kv.KvStateMachine;
 import io.pbft.replica.server.net.FreePorts;
 import io.pbft.replica.service.Bundles;
 import io.pbft.replica.service.Services;
+import io.pbft.replica.service.TypedService;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
@@ -55,7 +55,9 @@ class GrantCommandsTest {
                 "--threshold 2 --accept-risks --parameter ledger=1");
         orgs.run("shop", "genesis install", genesis);
         for (int id = 0; id < 4; id++) {
-            Services services = Services.of(new KvStateMachine()).with("bank", new KvStateMachine()).with("desk", new Desk().create());
+            Services services = Services.of(new KvStateMachine())
+                    .with("bank", new KvStateMachine())
+                    .with("desk", new Desk().create());
             REPLICAS.start(orgs.dir(FourFounders.NAMES.get(id)), id, Bundles.over(services));
         }
     }
@@ -201,7 +203,8 @@ class GrantCommandsTest {
     @Test
     void clientsOfAGrantCarryASubsetOfItsOperations() throws Exception {
         String grant = "client grant birch --service desk --quota 1KiB";
-        assertThat(vote(grant + " --operation desk/Greet --operation desk/Wave")).containsPattern("operation +desk/Wave");
+        assertThat(vote(grant + " --operation desk/Greet --operation desk/Wave"))
+                .containsPattern("operation +desk/Wave");
         assertThat(orgs.fail("birch", "client add --operation desk/Other")).contains("exceed the grant");
         assertThat(orgs.fail("birch", grant + " --propose", orgs.newMail())).contains("opens all operations");
         String both = orgs.run("birch", "client add");
@@ -209,7 +212,8 @@ class GrantCommandsTest {
         orgs.run("birch", "key rotate client-" + greeter);
 
         assertThat(orgs.run("birch", "config")).containsPattern("client-" + both + " .*only desk/Greet and desk/Wave");
-        try (PbftClient client = PbftClient.connect(ClientConfig.fromDirectory(orgs.dir("birch"), Integer.parseInt(greeter)))) {
+        try (PbftClient client =
+                PbftClient.connect(ClientConfig.fromDirectory(orgs.dir("birch"), Integer.parseInt(greeter)))) {
             TypedClient desk = new TypedClient(client, "desk");
             assertThat(desk.query(new Desk.Greet())).isEqualTo("hello");
             assertThatThrownBy(() -> desk.query(new Desk.Wave())).hasMessageStartingWith("[NOT_PERMITTED]");

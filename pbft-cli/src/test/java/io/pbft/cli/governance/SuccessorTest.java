@@ -2,8 +2,6 @@ package io.pbft.cli.governance;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.pbft.zookeeper.tree.internal.TreeResult;
-import io.pbft.zookeeper.tree.TreeRequest;
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import io.pbft.cli.ClusterFixture;
@@ -44,6 +42,8 @@ import io.pbft.replica.server.net.FreePorts;
 import io.pbft.replica.service.JarStore;
 import io.pbft.replica.service.Timers;
 import io.pbft.support.text.Json;
+import io.pbft.zookeeper.tree.TreeRequest;
+import io.pbft.zookeeper.tree.internal.TreeResult;
 import java.io.DataInputStream;
 import java.io.DataOutputStream;
 import java.io.IOException;

@@ -30,10 +30,12 @@ class StatusPageTest {
         try (Browser browser = new Browser(temp)) {
             try (Replicas replicas = new Replicas()) {
                 replicas.startFour(dir, KvStateMachine::new);
-                int port = AdminEndpoint.readAddress(ReplicaFolder.of(dir, 3).admin()).port();
+                int port = AdminEndpoint.readAddress(ReplicaFolder.of(dir, 3).admin())
+                        .port();
                 browser.open("http://127.0.0.1:" + port + "/ui");
                 browser.awaitText("headline", "Healthy: The cluster is available and can lose 1 more of its replicas.");
-                assertThat(browser.evaluate("document.getElementById('notes').innerText")).isEmpty();
+                assertThat(browser.evaluate("document.getElementById('notes').innerText"))
+                        .isEmpty();
 
                 browser.evaluate("getSelection().selectAllChildren(document.querySelectorAll('#replicas td')[1])");
                 String address = browser.evaluate("String(getSelection())");
@@ -45,7 +47,8 @@ class StatusPageTest {
                 assertThat(browser.evaluate("String(getSelection())")).isEqualTo(address);
             }
             browser.awaitText("headline", "pbft status");
-            assertThat(browser.evaluate("document.getElementById('replicas').innerText")).doesNotContain("normal");
+            assertThat(browser.evaluate("document.getElementById('replicas').innerText"))
+                    .doesNotContain("normal");
         }
     }
 

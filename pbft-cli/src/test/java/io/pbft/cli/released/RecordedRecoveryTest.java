@@ -85,7 +85,8 @@ class RecordedRecoveryTest {
 
         // A genesis that this release builds has a later generation, which is the last byte of its ID.
         String id = built.clusterId().toHex();
-        String earlier = built.toJson().replace(id, id.substring(0, 62) + recorded.clusterId().toHex().substring(62));
+        String earlier = built.toJson()
+                .replace(id, id.substring(0, 62) + recorded.clusterId().toHex().substring(62));
         assertThat(Json.parse(earlier).toString()).isEqualTo(new String(json, StandardCharsets.UTF_8));
     }
 

@@ -2,14 +2,12 @@ package io.pbft.cli.service;
 
 import static io.pbft.cli.ClusterFixture.run;
 import static org.assertj.core.api.Assertions.assertThat;
-
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
-import io.pbft.replica.service.Bundles;
+
 import io.pbft.checkpoint.State;
 import io.pbft.checkpoint.StateView;
 import io.pbft.cli.ClusterFixture;
 import io.pbft.cli.CommandRun;
-import java.util.stream.Stream;
 import io.pbft.cli.Eventually;
 import io.pbft.cli.Replicas;
 import io.pbft.client.ClientConfig;
@@ -19,12 +17,14 @@ import io.pbft.protocol.service.Service;
 import io.pbft.replica.Operation;
 import io.pbft.replica.StateMachine;
 import io.pbft.replica.kv.KvStateMachine;
+import io.pbft.replica.service.Bundles;
 import io.pbft.replica.service.Services;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.function.IntFunction;
+import java.util.stream.Stream;
 import org.junit.jupiter.api.AutoClose;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
@@ -55,7 +55,8 @@ class EmbeddedOutcomesTest {
         ClusterFixture.lowerGeneration(dir, 6);
         start(id -> "earlier");
         call();
-        assertThat(CommandRun.of("upgrade", "activate", "--dir", dir, "--service", "pbft-outcomes=2").err())
+        assertThat(CommandRun.of("upgrade", "activate", "--dir", dir, "--service", "pbft-outcomes=2")
+                        .err())
                 .contains("lacks feature level 7");
 
         assertThat(run("upgrade", "activate", "--dir", dir, "--latest"))
@@ -96,7 +97,8 @@ class EmbeddedOutcomesTest {
         start(id -> "replica " + id);
         try (PbftClient client = connect()) {
             var reply = client.submit(CALL);
-            Eventually.holds("the doctor reports the divergence",
+            Eventually.holds(
+                    "the doctor reports the divergence",
                     () -> CommandRun.of("doctor", "--dir", dir).out().contains("STATES_DIFFER"));
             assertThat(reply).isNotDone();
             client.close(Duration.ofMillis(1));

@@ -91,10 +91,19 @@ class JarLifecycleTest {
 
         assertProposalNotesNativeCode(a);
 
-        assertThat(CommandRun.of("service", "activate", "--dir", a, second, "--no-confirm-outcomes", "--accept-risks",
-                "--propose", temp.resolve("refused")).err()).contains("feature level 7", "Omit the option");
-        Path proposal =
-                propose("service", "activate", second, "--accept-risks", "--min-steps=65536");
+        assertThat(CommandRun.of(
+                                "service",
+                                "activate",
+                                "--dir",
+                                a,
+                                second,
+                                "--no-confirm-outcomes",
+                                "--accept-risks",
+                                "--propose",
+                                temp.resolve("refused"))
+                        .err())
+                .contains("feature level 7", "Omit the option");
+        Path proposal = propose("service", "activate", second, "--accept-risks", "--min-steps=65536");
         assertThat(run("proposal", "show", "--dir", temp.resolve("b"), proposal))
                 .contains("version 2 of the service echo", TestJars.sha256(second), TestJars.sha256(first));
         TestJars.pinned(jars(0), 2, "two");
@@ -182,14 +191,7 @@ class JarLifecycleTest {
         assertThat(call()).isEqualTo("two");
         assertThat(run("config", "--dir", dir))
                 .contains("echo: version 2, not pinned, sha256 " + TestJars.sha256(both));
-        assertThat(run(
-                        "service",
-                        "activate",
-                        "--dir",
-                        dir,
-                        third,
-                        "--accept-risks",
-                        "--min-steps=65536"))
+        assertThat(run("service", "activate", "--dir", dir, third, "--accept-risks", "--min-steps=65536"))
                 .contains(TestJars.sha256(third));
         assertThat(call()).isEqualTo("three");
 
@@ -334,8 +336,7 @@ class JarLifecycleTest {
     private void assertReviewWarnsOfAnOmittedPrice(Path dir) throws IOException {
         Path proposal =
                 propose("service", "activate", TestJars.pinned(temp.resolve("third"), 3, "three"), "--accept-risks");
-        assertThat(run("proposal", "show", "--dir", dir, proposal))
-                .contains("--min-steps");
+        assertThat(run("proposal", "show", "--dir", dir, proposal)).contains("--min-steps");
     }
 
     private void assertLearnerWaitsFor(Path jar, Path dir) throws IOException {

@@ -45,7 +45,8 @@ class JarLinksTest {
                         new MemoryStateStore(new MemoryStateStore.Disk()),
                         Services.of(new KvStateMachine()).withJars(JarStore.of().add(jar)))
                 .activate(jar.version(), Optional.empty())
-                .failure().map(Exception::getMessage);
+                .failure()
+                .map(Exception::getMessage);
     }
 
     @ParameterizedTest
@@ -58,7 +59,9 @@ class JarLinksTest {
     void activationNamesTheClassFromLevel7On(String members, String type, String path) throws IOException {
         Path jar = jarWith(members);
 
-        assertThat(failureAt(7, jar).orElseThrow()).contains("the class io.pbft." + type + ",").endsWith("is " + path);
+        assertThat(failureAt(7, jar).orElseThrow())
+                .contains("the class io.pbft." + type + ",")
+                .endsWith("is " + path);
         assertThat(failureAt(6, jar)).isEmpty();
     }
 

@@ -24,7 +24,6 @@ import io.pbft.protocol.ClusterConfig;
 import io.pbft.protocol.codec.Codec;
 import io.pbft.protocol.membership.AdminOperation;
 import io.pbft.protocol.membership.AdminResult;
-import io.pbft.protocol.membership.FeatureLevel;
 import io.pbft.protocol.repair.ApprovedRepair;
 import io.pbft.protocol.repair.KeptState;
 import io.pbft.protocol.repair.OutcomeHistory;

@@ -1,6 +1,5 @@
 package io.pbft.cli.service;
 
-import java.util.List;
 import io.pbft.checkpoint.State;
 import io.pbft.checkpoint.StateView;
 import io.pbft.crypto.Bytes;
@@ -16,6 +15,7 @@ import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.LocalDateTime;
+import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.TreeMap;
@@ -71,7 +71,8 @@ public final class TestJars {
 
     /** Writes a pinned jar with {@link First} or a direct subclass, and the classes that it needs. */
     static Path pinnedFirst(Path file, Class<?> provider, int version) throws IOException {
-        Map<String, String> entries = new TreeMap<>(Map.of(JarFile.MANIFEST_NAME, manifest("echo", version), PROVIDERS, provider.getName()));
+        Map<String, String> entries =
+                new TreeMap<>(Map.of(JarFile.MANIFEST_NAME, manifest("echo", version), PROVIDERS, provider.getName()));
         for (Class<?> type : List.of(provider, First.class, Echo.class, TestJars.class)) {
             addClass(entries, type);
         }

@@ -139,7 +139,8 @@ final class ReplyCollector {
         isDeferred = false;
         session.advanceAgreedTime(agreed.leaf().timeMillis());
         replicas.recordResultSize(agreed.result().size());
-        operation.parentRequest.hasLargeResult |= agreed.result().size() > config.get().smallResultBytes();
+        operation.parentRequest.hasLargeResult |=
+                agreed.result().size() > config.get().smallResultBytes();
         session.endIfRejected(agreed.leaf().outcome(), agreed.leaf().timeMillis());
         if (!operation.isFallbackRead() || !operation.isAbandoned()) {
             out.add(new Effect.CompleteOperation(operation.ticket, agreed));
@@ -165,8 +166,9 @@ final class ReplyCollector {
         switch (refusal.reason()) {
             case OVERLOADED -> {
                 inFlight.overloadedReplicaBits |= 1 << from;
-                if (inFlight.unagreedCount > 0 && Integer.bitCount(inFlight.overloadedReplicaBits)
-                        == replicas.quorum().weak()) {
+                if (inFlight.unagreedCount > 0
+                        && Integer.bitCount(inFlight.overloadedReplicaBits)
+                                == replicas.quorum().weak()) {
                     sender.backOff(inFlight, tick);
                     isDeferred = true;
                 }

@@ -61,8 +61,7 @@ public final class ServiceClient<Q, R> {
 
     /** Runs a query as a fast read, which is linearizable, and waits for the result. */
     public R query(Q query) {
-        return toAnswer(client.query(encode(query), ReadMode.FAST_RESULT_ONLY))
-                .value();
+        return toAnswer(client.query(encode(query), ReadMode.FAST_RESULT_ONLY)).value();
     }
 
     /** Submits a query asynchronously. */
@@ -147,8 +146,7 @@ public final class ServiceClient<Q, R> {
 
     private List<R> runBundle(List<Q> operations, Function<Bytes, Reply> send) {
         try {
-            return decodeResults(send.apply(
-                    Bundle.of(encodeAll(operations, this::encode))));
+            return decodeResults(send.apply(Bundle.of(encodeAll(operations, this::encode))));
         } catch (OperationFailedException e) {
             throw String.valueOf(e.getMessage()).endsWith(BUNDLE_AT_KEY_VALUE_SERVICE)
                     ? e.withAdvice("The cluster does not execute bundles for this service. It needs a pinned jar and"

@@ -41,8 +41,7 @@ public final class TypedClient {
     /** Submits a command or query asynchronously. The answer has a receipt. */
     public <R> CompletableFuture<Answer<R>> submit(TypedOperation<R> operation) {
         Format<R> results = TypedOperations.results(operation);
-        return raw.submit(encode(operation))
-                .thenApply(answer -> answer.with(decode(results, answer.value())));
+        return raw.submit(encode(operation)).thenApply(answer -> answer.with(decode(results, answer.value())));
     }
 
     /** Runs a query as a fast read, which is linearizable, and waits for the result. */
@@ -53,8 +52,7 @@ public final class TypedClient {
     /** Submits a query asynchronously. */
     public <R> CompletableFuture<Answer<R>> read(Query<R> query, ReadMode mode) {
         Format<R> results = TypedOperations.results(query);
-        return raw.read(encode(query), mode)
-                .thenApply(answer -> answer.with(decode(results, answer.value())));
+        return raw.read(encode(query), mode).thenApply(answer -> answer.with(decode(results, answer.value())));
     }
 
     /** Executes operations atomically, like {@link ServiceClient#callAll}. */

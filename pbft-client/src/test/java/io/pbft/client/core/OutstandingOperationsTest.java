@@ -83,7 +83,9 @@ class OutstandingOperationsTest extends ClientCoreFixture {
                         new Effect.DiscardSignedRequest(1),
                         new Effect.SendRequest(
                                 List.of(0), new Request(0, EPOCH, 2, 2, -1, List.of(Bytes.utf8("two")))));
-        assertThat(failuresIn(1_200)).as("its caller still waits for the second").isEmpty();
+        assertThat(failuresIn(1_200))
+                .as("its caller still waits for the second")
+                .isEmpty();
     }
 
     @Test

@@ -131,7 +131,9 @@ class ResultFetchesTest extends ClientCoreFixture {
     }
 
     private List<Effect> unsignedIn(int ticks) {
-        return ticks(ticks).stream().filter(Effect.SendUnsigned.class::isInstance).toList();
+        return ticks(ticks).stream()
+                .filter(Effect.SendUnsigned.class::isInstance)
+                .toList();
     }
 
     private static Effect fetch(int replica, long number) {

@@ -2,14 +2,15 @@ package io.pbft.client.runtime;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import java.util.concurrent.TimeUnit;
 import java.util.Random;
+import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.Test;
 
 class SessionEpochsTest {
     private long wallMillis = 1_700_000_000_000L;
     private long nanos;
-    private final SessionEpochs epochs = new SessionEpochs(new ClientClock(() -> nanos, () -> wallMillis, new Random(1)));
+    private final SessionEpochs epochs =
+            new SessionEpochs(new ClientClock(() -> nanos, () -> wallMillis, new Random(1)));
 
     private void pass(long millis) {
         wallMillis += millis;

@@ -1,6 +1,5 @@
 package io.pbft.replica.core;
 
-import io.pbft.replica.core.replicated.StoredSettings;
 import io.pbft.checkpoint.StateView;
 import io.pbft.crypto.Bytes;
 import io.pbft.crypto.Digest;
@@ -9,6 +8,7 @@ import io.pbft.protocol.Verified;
 import io.pbft.protocol.membership.FeatureLevel;
 import io.pbft.protocol.message.OutcomeCertificate;
 import io.pbft.protocol.message.OutcomeRecord;
+import io.pbft.replica.core.replicated.StoredSettings;
 import java.util.List;
 import java.util.Map;
 

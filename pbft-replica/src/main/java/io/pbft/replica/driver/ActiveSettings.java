@@ -1,6 +1,5 @@
 package io.pbft.replica.driver;
 
-import io.pbft.protocol.membership.OutcomeConfirmation;
 import io.pbft.checkpoint.SizeLimit;
 import io.pbft.checkpoint.StateView;
 import io.pbft.checkpoint.store.StateStore;
@@ -16,6 +15,7 @@ import io.pbft.protocol.membership.ApprovedChange;
 import io.pbft.protocol.membership.Feature;
 import io.pbft.protocol.membership.FeatureLevel;
 import io.pbft.protocol.membership.JarRules;
+import io.pbft.protocol.membership.OutcomeConfirmation;
 import io.pbft.protocol.membership.QuotaChange;
 import io.pbft.protocol.membership.ServiceChange;
 import io.pbft.protocol.membership.ServiceCondition;
@@ -199,7 +199,8 @@ final class ActiveSettings {
     Optional<JarRules> rulesFor(Action.ChangeJar change) {
         if (!change.confirmsOutcomes() && isActive(Feature.CONFIRMED_SERVICES)) {
             // This message becomes a replicated result, so it must not change.
-            throw new IllegalStateException("from feature level 7 on, every jar confirms its outcomes. Omit --no-confirm-outcomes");
+            throw new IllegalStateException(
+                    "from feature level 7 on, every jar confirms its outcomes. Omit --no-confirm-outcomes");
         }
         if (change.minSteps() > 0) {
             if (!isActive(Feature.MINIMUM_PRICE)) {
@@ -428,7 +429,8 @@ final class ActiveSettings {
     int applyConfirmationChange(ServiceChange change) {
         if (!change.isVersionQuery()) {
             if (storedSettings.confirmsAll() || !OutcomeConfirmation.isActivation(change)) {
-                throw new IllegalStateException("the only change of " + OutcomeConfirmation.SERVICE + " is from version 1 to 2, and version " + confirmationVersion() + " is active");
+                throw new IllegalStateException("the only change of " + OutcomeConfirmation.SERVICE
+                        + " is from version 1 to 2, and version " + confirmationVersion() + " is active");
             }
             if (!Feature.CONFIRMED_SERVICES.isActiveAt(levelBeforeBatch)) {
                 // The replicas have neither waited for a checkpoint before this batch nor chained it.

@@ -1,13 +1,12 @@
 package io.pbft.replica.driver;
 
-import io.pbft.replica.core.admin.Registry;
 import io.pbft.checkpoint.store.StateStore;
 import io.pbft.protocol.Administrators;
-import io.pbft.protocol.membership.AdminOperation;
 import io.pbft.protocol.membership.Feature;
 import io.pbft.protocol.message.OutcomeRecord;
 import io.pbft.replica.core.Effect;
 import io.pbft.replica.core.Input;
+import io.pbft.replica.core.admin.Registry;
 import io.pbft.replica.outcome.BatchOutcome;
 import java.util.ArrayList;
 import java.util.List;

@@ -1,7 +1,5 @@
 package io.pbft.replica.driver;
 
-import io.pbft.replica.host.limits.HostContext;
-import io.pbft.replica.service.Permissions;
 import io.pbft.checkpoint.SizeLimit;
 import io.pbft.checkpoint.State;
 import io.pbft.checkpoint.StateView;
@@ -27,6 +25,7 @@ import io.pbft.replica.StateMachine;
 import io.pbft.replica.core.Effect;
 import io.pbft.replica.core.Input;
 import io.pbft.replica.core.ResultBudget;
+import io.pbft.replica.host.limits.HostContext;
 import io.pbft.replica.host.limits.ServiceCallTracker;
 import io.pbft.replica.host.limits.WorkBudget;
 import io.pbft.replica.host.timer.DueTimers;
@@ -38,6 +37,7 @@ import io.pbft.replica.limits.CallWork;
 import io.pbft.replica.limits.FailureText;
 import io.pbft.replica.outcome.BatchOutcome;
 import io.pbft.replica.outcome.OutcomeChecksum;
+import io.pbft.replica.service.Permissions;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
@@ -419,7 +419,9 @@ final class OperationRunner {
         OperationView view = openView(operation.client(), events);
         Input.Result result = runCatching(OperationFailure.Kind.OPERATION, operation.client(), () -> {
             requireAvailable(operation);
-            return view.sizeLimit().enforce(() -> Permissions.enforce(stateMachine, operation).apply(operation, withTimers(view, operation.client())));
+            return view.sizeLimit()
+                    .enforce(() -> Permissions.enforce(stateMachine, operation)
+                            .apply(operation, withTimers(view, operation.client())));
         });
         CallWork.ofThisThread().addAgreed(result.content().size() / RESULT_BYTES_PER_STEP);
         if (!budgetMeter.tryCharge(operation.client(), result.content().size())) {
@@ -530,7 +532,8 @@ final class OperationRunner {
     private Input.Result runCatching(OperationFailure.Kind kind, int client, Supplier<Bytes> application) {
         CallWork.ofThisThread().setHasBudget(settings.isActive(Feature.BATCH_BUDGET));
         try {
-            Bytes result = OperationView.requireResultWithinLimit(HostContext.runGuarding(settings.isActive(Feature.GUARDED_SERVICES), application));
+            Bytes result = OperationView.requireResultWithinLimit(
+                    HostContext.runGuarding(settings.isActive(Feature.GUARDED_SERVICES), application));
             // Copy the result, because it is retained until the client acknowledges it and may outlive the batch.
             return new Input.Result(Outcome.EXECUTED, result.compact());
         } catch (Releases.MissingReleaseError e) {

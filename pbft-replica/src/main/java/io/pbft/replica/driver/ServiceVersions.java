@@ -1,6 +1,5 @@
 package io.pbft.replica.driver;
 
-import io.pbft.protocol.membership.OutcomeConfirmation;
 import io.pbft.checkpoint.State;
 import io.pbft.protocol.ConfigException;
 import io.pbft.protocol.governance.Action;
@@ -8,6 +7,7 @@ import io.pbft.protocol.legacy.LayerChecks;
 import io.pbft.protocol.membership.Feature;
 import io.pbft.protocol.membership.FeatureLevel;
 import io.pbft.protocol.membership.JarRules;
+import io.pbft.protocol.membership.OutcomeConfirmation;
 import io.pbft.protocol.membership.ServiceChange;
 import io.pbft.protocol.service.JarVersion;
 import io.pbft.replica.Operation;

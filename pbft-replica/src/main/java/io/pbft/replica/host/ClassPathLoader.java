@@ -1,13 +1,13 @@
 package io.pbft.replica.host;
 
 import io.pbft.protocol.service.rules.JarBehavior;
-import java.util.function.Function;
 import io.pbft.replica.host.environment.JarEnvironment;
 import io.pbft.replica.host.limits.AgreedCode;
 import io.pbft.replica.host.limits.Instrumenter;
 import java.io.IOException;
 import java.io.InputStream;
 import java.io.UncheckedIOException;
+import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 
 /** Loads a test's class path again with the instrumentation of a pinned jar, so that the test needs no jar file. */

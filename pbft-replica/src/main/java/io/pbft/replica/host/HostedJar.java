@@ -1,6 +1,5 @@
 package io.pbft.replica.host;
 
-import io.pbft.protocol.service.rules.JarBehavior;
 import io.pbft.crypto.Bytes;
 import io.pbft.crypto.Digest;
 import io.pbft.protocol.check.MachineErrors;
@@ -8,6 +7,7 @@ import io.pbft.protocol.membership.FeatureLevel;
 import io.pbft.protocol.membership.JarRules;
 import io.pbft.protocol.service.JarVersion;
 import io.pbft.protocol.service.Rejection;
+import io.pbft.protocol.service.rules.JarBehavior;
 import io.pbft.replica.host.bytecode.JarClasses;
 import io.pbft.replica.host.legacy.NewApi;
 import io.pbft.replica.host.limits.WorkMeter;
@@ -316,7 +316,8 @@ public final class HostedJar extends PinnedJar {
         return providerNames(entries).stream()
                 .findFirst()
                 .flatMap(provider -> JarLinks.findViolation(
-                        provider, name -> JarClassLoader.isShared(name) ? null : loaded.get(JarClassLoader.entryName(name))));
+                        provider,
+                        name -> JarClassLoader.isShared(name) ? null : loaded.get(JarClassLoader.entryName(name))));
     }
 
     /** Returns whether the provider overrides {@link ServiceProvider#migrate}, without running the jar's code. */

@@ -21,8 +21,9 @@ import org.objectweb.asm.tree.ClassNode;
  * reflection passes it. The result decides activations from feature level 7 on, so a change needs a new level.
  */
 final class JarLinks {
-    private static final Pattern API = Pattern.compile("io/pbft/(checkpoint|crypto|protocol(/kv|/service)?"
-            + "|replica(/kv|/service|/table)?)/(?!(ClusterConfig|ProtocolParameters|JarHost|JarStore|PinnedJar)\\b)[^/]+");
+    private static final Pattern API = Pattern.compile(
+            "io/pbft/(checkpoint|crypto|protocol(/kv|/service)?"
+                    + "|replica(/kv|/service|/table)?)/(?!(ClusterConfig|ProtocolParameters|JarHost|JarStore|PinnedJar)\\b)[^/]+");
 
     private static final Pattern CLASS_IN_DESCRIPTOR = Pattern.compile("L([^;<:]{1,1000}+)[;<]");
     private static final int CONSTANT_UTF8 = 1;
@@ -77,7 +78,8 @@ final class JarLinks {
                 reach(used, name);
             } else if (offset > 0 && code[offset - 1] == CONSTANT_UTF8) {
                 // A format creates a class that only a signature names. Some signatures of the API name internal types.
-                String text = new String(code, offset + Short.BYTES, reader.readUnsignedShort(offset), StandardCharsets.UTF_8);
+                String text = new String(
+                        code, offset + Short.BYTES, reader.readUnsignedShort(offset), StandardCharsets.UTF_8);
                 CLASS_IN_DESCRIPTOR.matcher(text).results().forEach(match -> reach(match.group(1), name));
             }
         }
@@ -107,7 +109,8 @@ final class JarLinks {
         try {
             ClassNode type = new ClassNode();
             ClassRewriter.reader(code).accept(type, ClassReader.SKIP_DEBUG | ClassReader.SKIP_FRAMES);
-            type.methods.removeIf(method -> (method.name + method.desc).matches("main\\(\\[Ljava/lang/String;\\)V|lambda\\$main\\$.*"));
+            type.methods.removeIf(method ->
+                    (method.name + method.desc).matches("main\\(\\[Ljava/lang/String;\\)V|lambda\\$main\\$.*"));
             type.innerClasses = List.of();
             type.nestMembers = null;
             type.nestHostClass = null;
@@ -126,9 +129,10 @@ final class JarLinks {
         for (String name = user; !name.isEmpty(); name = referrers.getOrDefault(name, "")) {
             path.addFirst(name);
         }
-        String text = "the service uses the class " + forbidden + ", which is neither its own nor in the API of pbft-service."
-                + " Remove the reference, or move the code that needs it into a class that the service does not use"
-                + (path.isEmpty() ? "" : ". The path to it is " + String.join(" > ", path));
+        String text =
+                "the service uses the class " + forbidden + ", which is neither its own nor in the API of pbft-service."
+                        + " Remove the reference, or move the code that needs it into a class that the service does not use"
+                        + (path.isEmpty() ? "" : ". The path to it is " + String.join(" > ", path));
         return text.replace('/', '.');
     }
 }

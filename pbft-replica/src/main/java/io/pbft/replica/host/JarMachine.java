@@ -1,7 +1,5 @@
 package io.pbft.replica.host;
 
-import io.pbft.replica.service.JarHost;
-import io.pbft.replica.service.Permissions;
 import io.pbft.checkpoint.State;
 import io.pbft.checkpoint.StateView;
 import io.pbft.crypto.Bytes;
@@ -17,6 +15,8 @@ import io.pbft.replica.host.limits.WorkMeter;
 import io.pbft.replica.host.timer.TimerHold;
 import io.pbft.replica.host.timer.TimerSchedule;
 import io.pbft.replica.limits.CallWork;
+import io.pbft.replica.service.JarHost;
+import io.pbft.replica.service.Permissions;
 import io.pbft.replica.service.ServiceProvider;
 import io.pbft.replica.table.TableChanges;
 import java.util.function.Supplier;
@@ -55,12 +55,14 @@ public record JarMachine(
                 && rules.has(Feature.JAR_LEVELS)) {
             return changeTables(provider, rules, payload, state);
         }
-        return run(() -> Permissions.enforce(inner, operation).apply(operation, rules == null ? state : MeteredState.of(state)));
+        return run(() ->
+                Permissions.enforce(inner, operation).apply(operation, rules == null ? state : MeteredState.of(state)));
     }
 
     @Override
     public Bytes query(Operation operation, StateView state) {
-        return run(() -> Permissions.enforce(inner, operation).query(operation, rules == null ? state : MeteredState.ofView(state)));
+        return run(() -> Permissions.enforce(inner, operation)
+                .query(operation, rules == null ? state : MeteredState.ofView(state)));
     }
 
     private Bytes run(Supplier<Bytes> call) {

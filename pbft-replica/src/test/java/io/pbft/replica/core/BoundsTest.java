@@ -402,7 +402,8 @@ class BoundsTest {
 
     @Test
     void fetchIsRefusedOnlyIfItsSessionWasEvicted() {
-        CoreHarness single = new CoreHarness(4, ProtocolParameters.builder().sessionsPerClient(1).build());
+        CoreHarness single = new CoreHarness(
+                4, ProtocolParameters.builder().sessionsPerClient(1).build());
         for (long epoch = CoreHarness.EPOCH; epoch <= CoreHarness.EPOCH + 1; epoch++) {
             single.step(1, fetched(single, 2));
             Request request = new Request(0, epoch, 1, 1, -1, List.of(Bytes.utf8("a")));

@@ -3,7 +3,6 @@ package io.pbft.replica.core;
 import static io.pbft.replica.core.ReconfigurableCluster.ADMIN;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.pbft.replica.core.replicated.StoredSettings;
 import io.pbft.crypto.Bytes;
 import io.pbft.crypto.Digest;
 import io.pbft.crypto.Signer;
@@ -15,6 +14,7 @@ import io.pbft.protocol.membership.JarChange;
 import io.pbft.protocol.message.Batch;
 import io.pbft.protocol.message.client.Request;
 import io.pbft.protocol.service.JarVersion;
+import io.pbft.replica.core.replicated.StoredSettings;
 import java.util.List;
 import org.junit.jupiter.api.Test;
 
@@ -24,7 +24,8 @@ class JarChangeBarrierTest {
 
     private final CoreHarness world = new ReconfigurableCluster().world;
     private final Signer administrator = ReconfigurableCluster.signer(world, "client " + ADMIN);
-    private StoredSettings settings = StoredSettings.initial(Digest.ZERO, List.of()).withLevelAtLeast(7);
+    private StoredSettings settings =
+            StoredSettings.initial(Digest.ZERO, List.of()).withLevelAtLeast(7);
 
     @Test
     void outdatedJarChangeCausesNoCheckpoint() {

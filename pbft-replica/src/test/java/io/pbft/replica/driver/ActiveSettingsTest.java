@@ -2,7 +2,6 @@ package io.pbft.replica.driver;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.pbft.protocol.membership.InitialServices;
 import io.pbft.checkpoint.SizeLimit;
 import io.pbft.checkpoint.State;
 import io.pbft.checkpoint.StateView;
@@ -18,6 +17,7 @@ import io.pbft.protocol.membership.AdminOperation;
 import io.pbft.protocol.membership.AdminResult;
 import io.pbft.protocol.membership.ApprovedChange;
 import io.pbft.protocol.membership.ClusterIds;
+import io.pbft.protocol.membership.InitialServices;
 import io.pbft.protocol.membership.QuotaChange;
 import io.pbft.protocol.membership.ServiceChange;
 import io.pbft.protocol.membership.SettingsChange;
@@ -228,7 +228,8 @@ class ActiveSettingsTest {
 
     @Test
     void disabledServiceIsNeverCalled() {
-        settings = new ActiveSettings(store, ClusterIds.create(new SecureRandom(), new InitialServices(Set.of(BuiltInService.GUEST), false)));
+        settings = new ActiveSettings(
+                store, ClusterIds.create(new SecureRandom(), new InitialServices(Set.of(BuiltInService.GUEST), false)));
         machine = Services.of(new KvStateMachine()).with("guest", new KvStateMachine());
         Bytes get = Service.prefix("guest").concat(new KvOperation.Get(Bytes.utf8("a")).encode());
         assertThat(error(get)).contains("pbft service enable guest");

@@ -5,9 +5,6 @@ import static io.pbft.protocol.membership.FeatureLevel.NEWEST;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import java.security.SecureRandom;
-import io.pbft.protocol.membership.InitialServices;
-import io.pbft.protocol.membership.OutcomeConfirmation;
 import io.pbft.checkpoint.store.MemoryStateStore;
 import io.pbft.crypto.Bytes;
 import io.pbft.crypto.Digest;
@@ -31,6 +28,8 @@ import io.pbft.protocol.membership.ApprovedChange;
 import io.pbft.protocol.membership.ClusterIds;
 import io.pbft.protocol.membership.EraConfig;
 import io.pbft.protocol.membership.FeatureLevel;
+import io.pbft.protocol.membership.InitialServices;
+import io.pbft.protocol.membership.OutcomeConfirmation;
 import io.pbft.protocol.membership.ServiceChange;
 import io.pbft.protocol.membership.SettingsChange;
 import io.pbft.protocol.message.Batch;
@@ -47,6 +46,7 @@ import io.pbft.replica.core.admin.Inheritance;
 import io.pbft.replica.core.execution.Execution;
 import io.pbft.replica.core.replicated.StoredSettings;
 import io.pbft.replica.kv.KvStateMachine;
+import java.security.SecureRandom;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
@@ -171,7 +171,8 @@ class FeatureLevelTest {
         assertThat(old.inherit(clusterId(6), declared).settings().disabled()).isEmpty();
         assertThat(old.inherit(clusterId(6), clusterId(6))).isEqualTo(old);
         assertThat(old.inherit(declared, declared).confirmsAll()).isFalse();
-        assertThat(old.confirmingAll().inherit(declared, declared).confirmsAll()).isTrue();
+        assertThat(old.confirmingAll().inherit(declared, declared).confirmsAll())
+                .isTrue();
     }
 
     static IntStream levelsAboveBase() {
@@ -294,7 +295,8 @@ class FeatureLevelTest {
                 })
                 .toList();
         ClusterConfig successor = Genesis.build(founders, 1, genesis.parameters());
-        return new Inheritance(genesis, store.systemEntries(), EraConfig.of(successor), withGeneration(successor.clusterId(), BASE));
+        return new Inheritance(
+                genesis, store.systemEntries(), EraConfig.of(successor), withGeneration(successor.clusterId(), BASE));
     }
 
     /** Has a proposal raise the level from that of the genesis. */

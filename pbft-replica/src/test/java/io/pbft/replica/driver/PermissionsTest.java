@@ -11,6 +11,7 @@ import io.pbft.protocol.Rights;
 import io.pbft.protocol.governance.Ownership;
 import io.pbft.protocol.kv.KvOperation;
 import io.pbft.protocol.membership.ClusterIds;
+import io.pbft.protocol.membership.JarRules;
 import io.pbft.protocol.service.Bundle;
 import io.pbft.protocol.service.Command;
 import io.pbft.protocol.service.Query;
@@ -18,7 +19,6 @@ import io.pbft.protocol.service.Service;
 import io.pbft.protocol.service.Timer;
 import io.pbft.protocol.service.TypedOperations;
 import io.pbft.protocol.service.WorkLimits;
-import io.pbft.protocol.membership.JarRules;
 import io.pbft.replica.Operation;
 import io.pbft.replica.Releases;
 import io.pbft.replica.StateMachine;
@@ -110,14 +110,22 @@ class PermissionsTest {
             List<Effect.OperationCall> calls = List.of(new Effect.OperationCall(1, payload, rights));
             seq++;
             return runner.run(new Effect.Execute(
-                            seq, seq * 1_000, Digest.ZERO, calls, ResultBudget.UNBOUNDED, Set.of(), Ownership.NONE, Digest.ZERO))
+                            seq,
+                            seq * 1_000,
+                            Digest.ZERO,
+                            calls,
+                            ResultBudget.UNBOUNDED,
+                            Set.of(),
+                            Ownership.NONE,
+                            Digest.ZERO))
                     .get(0)
                     .content()
                     .toUtf8();
         }
 
         String query(Rights rights, Bytes payload) {
-            return runner.query(new Effect.RunQuery(1, 0, seq, seq * 1_000, true, payload, rights, Ownership.NONE, true))
+            return runner.query(
+                            new Effect.RunQuery(1, 0, seq, seq * 1_000, true, payload, rights, Ownership.NONE, true))
                     .content()
                     .toUtf8();
         }
@@ -166,7 +174,8 @@ class PermissionsTest {
     void bundledAndScheduledOperationsAreGuarded() {
         Host host = new Host(7, Timers.over(Bundles.over(new Plain())));
 
-        assertThat(host.call(PUBLIC, Bundle.of(List.of(Bytes.utf8("public/a"), SECRET)))).startsWith("[NOT_PERMITTED]");
+        assertThat(host.call(PUBLIC, Bundle.of(List.of(Bytes.utf8("public/a"), SECRET))))
+                .startsWith("[NOT_PERMITTED]");
         host.call(PUBLIC, inOneSecond(SECRET));
         host.call(PUBLIC, Bytes.utf8("public/a"));
         assertThat(host.call(PUBLIC, Timer.SERVICE.encode(new Timer.Ask("t")))).contains("NOT_PERMITTED");
@@ -179,7 +188,8 @@ class PermissionsTest {
 
         assertThat(new Host(7, named("app", jarOfLevel(7, new Plain()))).call(PUBLIC, call))
                 .startsWith("[NOT_PERMITTED] client 1 may not use these keys in the service app.");
-        assertThat(new Host(7, named("app", jarOfLevel(6, Bundles.over(new Plain())))).call(PUBLIC, call)).isEqualTo("+");
+        assertThat(new Host(7, named("app", jarOfLevel(6, Bundles.over(new Plain())))).call(PUBLIC, call))
+                .isEqualTo("+");
         assertThat(new Host(7, named("app", jarOfLevel(6, Guard.over(new Plain())))).call(PUBLIC, call))
                 .isEqualTo("client 1 may not use keys that begin like this one");
     }
@@ -235,8 +245,10 @@ class PermissionsTest {
                 .startsWith("[NOT_PERMITTED] client 1 may not call Issue in the service certs.");
         assertThat(host.call(revoker, certs(new Certs.Has("a")))).startsWith("[NOT_PERMITTED]");
         assertThat(host.query(revoker, certs(new Certs.Has("a")))).startsWith("[NOT_PERMITTED]");
-        assertThat(host.call(only("other/Revoke"), certs(new Certs.Revoke("a")))).startsWith("[NOT_PERMITTED]");
-        assertThat(host.call(revoker, new KvOperation.Put(SECRET, SECRET).encode())).startsWith("[NOT_PERMITTED]");
+        assertThat(host.call(only("other/Revoke"), certs(new Certs.Revoke("a"))))
+                .startsWith("[NOT_PERMITTED]");
+        assertThat(host.call(revoker, new KvOperation.Put(SECRET, SECRET).encode()))
+                .startsWith("[NOT_PERMITTED]");
         assertThat(host.call(revoker, certs(new Certs.Revoke("a")))).isEqualTo("true");
         assertThat(host.query(only("certs/Has"), certs(new Certs.Has("b")))).isEqualTo("false");
     }
@@ -283,7 +295,8 @@ class PermissionsTest {
 
     @Test
     void typedServiceWithoutANameRejectsALimitedClient() {
-        assertThat(new Host(7, new Certs().create()).call(only("certs/Has"), TypedOperations.encode(new Certs.Has("a"))))
+        assertThat(new Host(7, new Certs().create())
+                        .call(only("certs/Has"), TypedOperations.encode(new Certs.Has("a"))))
                 .startsWith("[NOT_PERMITTED]");
     }
 }

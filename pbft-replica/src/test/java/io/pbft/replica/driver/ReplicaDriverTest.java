@@ -613,7 +613,9 @@ class ReplicaDriverTest {
         DriverFixture bench = DriverFixture.emitting(DriverFixture.IDLE, new Effect.SendReplies(0, answers));
         bench.driver.handle(TICK);
 
-        assertThat(bench.sent.stream().mapToInt(sent -> Codec.encode(sent.message()).length).sum())
+        assertThat(bench.sent.stream()
+                        .mapToInt(sent -> Codec.encode(sent.message()).length)
+                        .sum())
                 .isLessThan(4 << 20);
         assertThat(bench.sent.stream().flatMap(sent -> ((Reply) sent.message()).items().stream()))
                 .hasSameSizeAs(answers)

@@ -212,8 +212,10 @@ class LayersTest {
         });
         Operation own = Operation.of(Bytes.utf8("own/1")).withRights(new Rights(false, List.of(Bytes.utf8("own/"))));
         guarded.apply(own, state);
-        assertThatThrownBy(() -> guarded.apply(own.withPayload(KEY), state)).hasMessageContaining("may not use these keys");
-        assertThatThrownBy(() -> guarded.query(own.withPayload(KEY), state)).hasMessageContaining("may not use these keys");
+        assertThatThrownBy(() -> guarded.apply(own.withPayload(KEY), state))
+                .hasMessageContaining("may not use these keys");
+        assertThatThrownBy(() -> guarded.query(own.withPayload(KEY), state))
+                .hasMessageContaining("may not use these keys");
 
         Operation reader = own.withRights(new Rights(true, List.of()));
         assertThat(guarded.apply(reader, state)).as("ordered read").isEqualTo(KEY);

@@ -1,7 +1,5 @@
 package io.pbft.replica.service;
 
-import io.pbft.replica.limits.CallContext;
-import io.pbft.replica.table.Tables;
 import io.pbft.checkpoint.ServiceTimers;
 import io.pbft.checkpoint.SizeLimit;
 import io.pbft.checkpoint.State;
@@ -10,7 +8,9 @@ import io.pbft.crypto.Bytes;
 import io.pbft.replica.Operation;
 import io.pbft.replica.StateMachine;
 import io.pbft.replica.VersionedService;
+import io.pbft.replica.limits.CallContext;
 import io.pbft.replica.table.TableAccess;
+import io.pbft.replica.table.Tables;
 import java.util.List;
 import java.util.Optional;
 import org.jspecify.annotations.Nullable;
@@ -132,8 +132,14 @@ public final class Guard implements Layer {
         private void requirePermitted(Bytes start) {
             if (!operation.rights().cover(start) && !TableAccess.isExempt(start, operation.rights())) {
                 throw CallContext.current().guardsServices()
-                        ? new Denial(operation, "use these " + tables.nameOf(start).map(name -> "rows of the table " + name).orElse("keys"))
-                        : new IllegalStateException("client " + operation.client() + " may not use keys that begin like this one");
+                        ? new Denial(
+                                operation,
+                                "use these "
+                                        + tables.nameOf(start)
+                                                .map(name -> "rows of the table " + name)
+                                                .orElse("keys"))
+                        : new IllegalStateException(
+                                "client " + operation.client() + " may not use keys that begin like this one");
             }
         }
     }

@@ -1,11 +1,11 @@
 package io.pbft.replica.service;
 
-import io.pbft.protocol.governance.GrantedClients;
-import java.util.List;
 import io.pbft.protocol.Rights;
+import io.pbft.protocol.governance.GrantedClients;
 import io.pbft.replica.Operation;
 import io.pbft.replica.StateMachine;
 import io.pbft.replica.limits.CallContext;
+import java.util.List;
 import org.jetbrains.annotations.ApiStatus;
 
 /** Internal. Applies a client's permissions wherever the host or a layer of pbft passes an operation to a state machine. */
@@ -51,7 +51,8 @@ public final class Permissions {
     /** Checks the record whose handler is about to run, so that no second parser can disagree about its name. */
     static void requireOperation(Operation operation, Class<?> type) {
         if (isLimited(operation)
-                && operation.rights().operations().stream().noneMatch(allowed -> allowed.endsWith("/" + type.getSimpleName()))) {
+                && operation.rights().operations().stream()
+                        .noneMatch(allowed -> allowed.endsWith("/" + type.getSimpleName()))) {
             throw new Denial(operation, "call " + type.getSimpleName());
         }
     }

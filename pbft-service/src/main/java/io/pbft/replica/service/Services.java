@@ -96,8 +96,7 @@ public final class Services implements StateMachine {
     @ApiStatus.Internal
     @SuppressWarnings("exports")
     public List<String> classPathServiceNames() {
-        Stream<String> names = named.keySet().stream()
-                .map(Services::nameOf);
+        Stream<String> names = named.keySet().stream().map(Services::nameOf);
         return Stream.concat(Stream.of(""), names).toList();
     }
 
@@ -152,7 +151,10 @@ public final class Services implements StateMachine {
         if (isBundleForJars(operation.payloadView())) {
             return Bundles.runEach(operation, part -> apply(part, state));
         }
-        return route(operation, (machine, own, prefix) -> machine.apply(own, ServiceState.ofService(state, prefix, unnamedIsVersioned)));
+        return route(
+                operation,
+                (machine, own, prefix) ->
+                        machine.apply(own, ServiceState.ofService(state, prefix, unnamedIsVersioned)));
     }
 
     @Override
@@ -160,7 +162,10 @@ public final class Services implements StateMachine {
         if (isBundleForJars(operation.payloadView())) {
             return Bundles.runEach(operation, part -> query(part, state));
         }
-        return route(operation, (machine, own, prefix) -> machine.query(own, ServiceState.ofService(state, prefix, unnamedIsVersioned)));
+        return route(
+                operation,
+                (machine, own, prefix) ->
+                        machine.query(own, ServiceState.ofService(state, prefix, unnamedIsVersioned)));
     }
 
     private interface Call {

@@ -166,7 +166,8 @@ public final class Timers implements Layer {
 
     private Bytes dispatchOperation(Operation operation, State state) {
         if (!Timer.is(operation.payloadView())) {
-            return Permissions.enforce(inner, operation).apply(operation, ServiceState.hidingPrefix(state, TimerTable.KEY_PREFIX));
+            return Permissions.enforce(inner, operation)
+                    .apply(operation, ServiceState.hidingPrefix(state, TimerTable.KEY_PREFIX));
         }
         Timer requested = Timer.SERVICE.operations().decode(operation.payloadView());
         Standing status = TimerTable.status(state, operation.client(), requested.name());
@@ -187,7 +188,8 @@ public final class Timers implements Layer {
     @Override
     public Bytes query(Operation operation, StateView state) {
         if (!Timer.is(operation.payloadView())) {
-            return Permissions.enforce(inner, operation).query(operation, ServiceState.hidingPrefix(state, TimerTable.KEY_PREFIX));
+            return Permissions.enforce(inner, operation)
+                    .query(operation, ServiceState.hidingPrefix(state, TimerTable.KEY_PREFIX));
         }
         Timer requested = Timer.SERVICE.operations().decode(operation.payloadView());
         if (!(requested instanceof Timer.Ask)) {

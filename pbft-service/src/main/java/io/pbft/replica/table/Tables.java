@@ -1,10 +1,10 @@
 package io.pbft.replica.table;
 
-import org.jetbrains.annotations.ApiStatus;
-import java.util.Optional;
 import io.pbft.checkpoint.State;
 import io.pbft.crypto.Bytes;
 import java.util.List;
+import java.util.Optional;
+import org.jetbrains.annotations.ApiStatus;
 
 /** All tables of one version of a service; see {@code ServiceProvider.tables}. Immutable. */
 public final class Tables {
@@ -43,7 +43,9 @@ public final class Tables {
     @SuppressWarnings("exports")
     public Optional<String> nameOf(Bytes key) {
         String row = key.toUtf8().replaceFirst("^_[a-z]+#", "");
-        return names.stream().filter(name -> row.startsWith(name + PartType.END)).findFirst();
+        return names.stream()
+                .filter(name -> row.startsWith(name + PartType.END))
+                .findFirst();
     }
 
     void requireAllListed(State state) {

@@ -1,6 +1,5 @@
 package io.pbft.replica.timer;
 
-import io.pbft.protocol.membership.Registration;
 import io.pbft.checkpoint.ServiceTimers;
 import io.pbft.checkpoint.SizeLimit;
 import io.pbft.checkpoint.State;
@@ -8,6 +7,7 @@ import io.pbft.checkpoint.StateView;
 import io.pbft.crypto.Bytes;
 import io.pbft.protocol.Limits;
 import io.pbft.protocol.Rights;
+import io.pbft.protocol.membership.Registration;
 import io.pbft.protocol.service.Service;
 import io.pbft.protocol.service.Timer;
 import io.pbft.protocol.service.Timer.Standing;
@@ -92,7 +92,10 @@ public final class TimerTable {
             List<Bytes> prefixes =
                     in.list("prefixes", bytes.size(), Integer.BYTES, () -> in.bytes("prefix", Limits.KEY_BYTES_MAX));
             return new Entry(
-                    failed, timeMillis, Registration.readRights(in, flags, prefixes), in.bytes("content", Limits.VALUE_BYTES_MAX));
+                    failed,
+                    timeMillis,
+                    Registration.readRights(in, flags, prefixes),
+                    in.bytes("content", Limits.VALUE_BYTES_MAX));
         }
     }
 

@@ -89,7 +89,7 @@ final class Fields {
             } else if (value instanceof Rights rights) {
                 out.list(rights.prefixes(), out::bytes);
                 out.u8(Registration.flagsOf(rights));
- Registration.putOperations(out, rights);
+                Registration.putOperations(out, rights);
             } else {
                 ((ClientRecord) value).put(out);
             }

@@ -1,6 +1,5 @@
 package io.pbft.protocol.governance;
 
-import io.pbft.protocol.membership.InitialServices;
 import io.pbft.crypto.Digest;
 import io.pbft.crypto.SignatureScheme;
 import io.pbft.protocol.Administrators;
@@ -14,6 +13,7 @@ import io.pbft.protocol.ProtocolParameters;
 import io.pbft.protocol.membership.Approvals;
 import io.pbft.protocol.membership.Change.Approval;
 import io.pbft.protocol.membership.ClusterIds;
+import io.pbft.protocol.membership.InitialServices;
 import io.pbft.protocol.membership.Plan;
 import io.pbft.protocol.service.JarVersion;
 import java.nio.charset.StandardCharsets;
@@ -52,7 +52,11 @@ public final class Genesis {
 
     /** Builds a genesis that also chooses the built-in services, and whether replicas may run embedded ones. */
     public static ClusterConfig build(
-            List<Descriptor> founders, int threshold, ProtocolParameters parameters, List<JarVersion> jars, InitialServices services) {
+            List<Descriptor> founders,
+            int threshold,
+            ProtocolParameters parameters,
+            List<JarVersion> jars,
+            InitialServices services) {
         Fields.requireRange("number of organizations", founders.size(), 1, Administrators.MAX);
         List<Organization> organizations = new ArrayList<>();
         List<ReplicaInfo> replicas = new ArrayList<>();
@@ -88,7 +92,8 @@ public final class Genesis {
             ClusterConfig founders, ProtocolParameters parameters, Predecessor predecessor) {
         Charter charter = founders.charter();
         Digest fingerprint = includePredecessor(fingerprint(charter, founders.replicas(), parameters), predecessor);
-        // The successor's initial state contains the predecessor's services, which take precedence over those of the ID.
+        // The successor's initial state contains the predecessor's services, which take precedence over those of the
+        // ID.
         Digest clusterId = ClusterIds.ofGenesis(fingerprint, InitialServices.KEY_VALUE);
         Era era = Era.first(clusterId, founders.replicas().size())
                 .withCharter(new Charter(fingerprint, charter.threshold(), charter.organizations()))

@@ -44,7 +44,8 @@ public record Grant(
         }
         for (String operation : rights.operations()) {
             if (!services.contains(operation.substring(0, operation.indexOf('/')))) {
-                throw new IllegalArgumentException("the operation " + operation + " belongs to none of the grant's services");
+                throw new IllegalArgumentException(
+                        "the operation " + operation + " belongs to none of the grant's services");
             }
         }
     }
@@ -57,7 +58,7 @@ public record Grant(
     public boolean covers(Rights requested) {
         List<Bytes> prefixes = requested.prefixes();
         return (requested.readOnly() || !rights.readOnly())
- && rights.coverOperationsOf(requested)
+                && rights.coverOperationsOf(requested)
                 && (prefixes.isEmpty()
                         ? rights.prefixes().isEmpty()
                         : prefixes.stream().allMatch(this::coversPrefix));

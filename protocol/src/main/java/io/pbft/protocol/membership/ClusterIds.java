@@ -1,10 +1,10 @@
 package io.pbft.protocol.membership;
 
-import java.util.Optional;
 import io.pbft.crypto.Bytes;
 import io.pbft.crypto.Digest;
 import io.pbft.protocol.BuiltInService;
 import java.security.SecureRandom;
+import java.util.Optional;
 import java.util.Set;
 
 /**
@@ -81,7 +81,8 @@ public final class ClusterIds {
 
     /** Returns whether the cluster was founded with a charter. */
     public static boolean hasGenesis(Digest clusterId) {
-        return clusterId.toBytes().view(RANDOM_BYTES, Digest.SIZE).startsWith(GENESIS_MARKER) || hasGenesisMask(clusterId);
+        return clusterId.toBytes().view(RANDOM_BYTES, Digest.SIZE).startsWith(GENESIS_MARKER)
+                || hasGenesisMask(clusterId);
     }
 
     private static boolean hasGenesisMask(Digest clusterId) {
@@ -113,10 +114,14 @@ public final class ClusterIds {
         InitialServices services;
         if (hasGenesis(clusterId)) {
             services = chosenByGenesis(clusterId)
-                    .orElse(couldDeclare ? InitialServices.KEY_VALUE : new InitialServices(Set.of(BuiltInService.GUEST), true));
+                    .orElse(
+                            couldDeclare
+                                    ? InitialServices.KEY_VALUE
+                                    : new InitialServices(Set.of(BuiltInService.GUEST), true));
         } else {
             Bytes id = clusterId.toBytes();
-            boolean marked = id.view(DISABLED_MARKER_OFFSET, DISABLED_MASK_OFFSET).equals(DISABLED_MARKER);
+            boolean marked =
+                    id.view(DISABLED_MARKER_OFFSET, DISABLED_MASK_OFFSET).equals(DISABLED_MARKER);
             services = InitialServices.fromMask(marked ? id.get(DISABLED_MASK_OFFSET) & 0xFF : 0);
         }
         return couldDeclare ? services : services.withEmbedded(true);

@@ -42,7 +42,9 @@ public final class FeatureLevel {
 
     /** Returns whether this service name stands for an activation of features, and not for code. */
     public static boolean isActivationName(String service) {
-        return service.equals(SERVICE) || service.equals(LayerChecks.SERVICE) || service.equals(OutcomeConfirmation.SERVICE);
+        return service.equals(SERVICE)
+                || service.equals(LayerChecks.SERVICE)
+                || service.equals(OutcomeConfirmation.SERVICE);
     }
 
     /** @throws ConfigException if this build lacks the level */

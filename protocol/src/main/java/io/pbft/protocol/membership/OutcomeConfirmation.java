@@ -24,6 +24,8 @@ public final class OutcomeConfirmation {
     private OutcomeConfirmation() {}
 
     public static boolean isActivation(ServiceChange change) {
-        return change.service().equals(SERVICE) && change.fromVersion() == JARS_ONLY && change.toVersion() == ALL_BATCHES;
+        return change.service().equals(SERVICE)
+                && change.fromVersion() == JARS_ONLY
+                && change.toVersion() == ALL_BATCHES;
     }
 }

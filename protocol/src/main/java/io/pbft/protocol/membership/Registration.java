@@ -1,10 +1,10 @@
 package io.pbft.protocol.membership;
 
-import io.pbft.protocol.MalformedMessage;
 import io.pbft.crypto.Bytes;
 import io.pbft.crypto.PublicKey;
 import io.pbft.crypto.SignatureScheme;
 import io.pbft.protocol.Administrators;
+import io.pbft.protocol.MalformedMessage;
 import io.pbft.protocol.Rights;
 import io.pbft.protocol.wire.WireReader;
 import io.pbft.protocol.wire.WireWriter;
@@ -144,7 +144,11 @@ public record Registration(
         Rights rights = new Rights((flags & 1) != 0, prefixes);
         return (flags & HAS_OPERATIONS_FLAG) == 0
                 ? rights
-                : rights.withOperations(in.list("operations", OPERATIONS_MAX, 1, () -> in.bytes("operation", PREFIX_BYTES_MAX).toUtf8()));
+                : rights.withOperations(in.list(
+                        "operations",
+                        OPERATIONS_MAX,
+                        1,
+                        () -> in.bytes("operation", PREFIX_BYTES_MAX).toUtf8()));
     }
 
     public static void putKey(WireWriter out, PublicKey key) {

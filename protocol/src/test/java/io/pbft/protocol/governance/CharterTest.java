@@ -10,7 +10,6 @@ import static io.pbft.protocol.governance.Consortium.signer;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import io.pbft.protocol.membership.InitialServices;
 import io.pbft.crypto.Bytes;
 import io.pbft.crypto.Digest;
 import io.pbft.protocol.BuiltInService;
@@ -24,6 +23,7 @@ import io.pbft.protocol.membership.ApprovedChange;
 import io.pbft.protocol.membership.Change.Approval;
 import io.pbft.protocol.membership.ClusterIds;
 import io.pbft.protocol.membership.EraConfig;
+import io.pbft.protocol.membership.InitialServices;
 import io.pbft.protocol.membership.JarChange;
 import io.pbft.protocol.service.JarVersion;
 import io.pbft.protocol.service.WorkLimits;
@@ -67,12 +67,14 @@ class CharterTest {
     @Test
     void fingerprintCoversTheServices() {
         InitialServices chosen = new InitialServices(Set.of(BuiltInService.GUEST, BuiltInService.ZOOKEEPER), true);
-        List<Descriptor> founders = Stream.of("a", "b", "c", "d").map(Consortium::descriptor).toList();
+        List<Descriptor> founders =
+                Stream.of("a", "b", "c", "d").map(Consortium::descriptor).toList();
         ClusterConfig other = Genesis.build(founders, 3, ProtocolParameters.DEFAULT, List.of(), chosen);
         String id = other.clusterId().toHex();
 
         assertThat(other.charter().id()).isNotEqualTo(genesis.charter().id());
-        assertThat(ClusterIds.initialServices(parse(other.toJson()).clusterId())).isEqualTo(chosen);
+        assertThat(ClusterIds.initialServices(parse(other.toJson()).clusterId()))
+                .isEqualTo(chosen);
         for (String mask : List.of("80", "67")) {
             String edited = other.toJson().replace(id, id.substring(0, 60) + mask + id.substring(62));
             assertThatThrownBy(() -> parse(edited)).hasMessageContaining("differ from the genesis");
@@ -84,7 +86,8 @@ class CharterTest {
         String id = genesis.clusterId().toHex();
         ClusterConfig earlier = parse(genesis.toJson().replace(id, id.substring(0, 62) + "06"));
 
-        assertThat(ClusterIds.initialServices(earlier.clusterId())).isEqualTo(new InitialServices(Set.of(BuiltInService.GUEST), true));
+        assertThat(ClusterIds.initialServices(earlier.clusterId()))
+                .isEqualTo(new InitialServices(Set.of(BuiltInService.GUEST), true));
     }
 
     @Test

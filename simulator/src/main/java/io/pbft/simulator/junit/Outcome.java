@@ -1,8 +1,5 @@
 package io.pbft.simulator.junit;
 
-import java.util.function.Supplier;
-import io.pbft.replica.host.limits.HostContext;
-import io.pbft.replica.service.Permissions;
 import io.pbft.checkpoint.State;
 import io.pbft.checkpoint.StateView;
 import io.pbft.crypto.Bytes;
@@ -11,10 +8,12 @@ import io.pbft.protocol.check.MachineErrors;
 import io.pbft.replica.Operation;
 import io.pbft.replica.StateMachine;
 import io.pbft.replica.VersionedService;
+import io.pbft.replica.host.limits.HostContext;
 import io.pbft.replica.host.timer.StateWithTimers;
 import io.pbft.replica.host.timer.TimerSchedule;
 import io.pbft.replica.limits.LimitExceededException;
 import io.pbft.replica.outcome.ValueText;
+import io.pbft.replica.service.Permissions;
 import java.util.Arrays;
 import java.util.List;
 import java.util.Objects;
@@ -22,6 +21,7 @@ import java.util.Optional;
 import java.util.SortedMap;
 import java.util.TreeMap;
 import java.util.function.Function;
+import java.util.function.Supplier;
 import java.util.stream.Stream;
 
 /**
@@ -64,7 +64,10 @@ record Outcome(
     }
 
     static Outcome ofApply(StateMachine machine, Operation operation, State state) {
-        return of(operation, state, overlay -> Permissions.enforce(machine, operation).apply(operation, overlay));
+        return of(
+                operation,
+                state,
+                overlay -> Permissions.enforce(machine, operation).apply(operation, overlay));
     }
 
     /**
@@ -108,7 +111,8 @@ record Outcome(
     static Outcome ofQuery(StateMachine machine, Operation operation, StateView state) {
         try {
             return new Outcome(
-                    requireWithinSizeLimit(withNewestRules(() -> Permissions.enforce(machine, operation).query(operation, state))),
+                    requireWithinSizeLimit(withNewestRules(
+                            () -> Permissions.enforce(machine, operation).query(operation, state))),
                     Optional.empty(),
                     new TreeMap<>(),
                     List.of(),

@@ -183,10 +183,10 @@ final class UserApplication implements Application {
             this.machine = rollout.map(jars -> jars.newMachine(replicaName)).orElseGet(settings::newMachine);
         }
 
-    @Override
-    public boolean checksPermissions() {
-        return true;
-    }
+        @Override
+        public boolean checksPermissions() {
+            return true;
+        }
 
         @Override
         public StateMachine inner() {

@@ -1,6 +1,5 @@
 package io.pbft.simulator.node;
 
-import io.pbft.protocol.membership.InitialServices;
 import io.pbft.crypto.Bytes;
 import io.pbft.crypto.Digest;
 import io.pbft.crypto.Ed25519;
@@ -14,6 +13,7 @@ import io.pbft.protocol.NodeId;
 import io.pbft.protocol.Sealer;
 import io.pbft.protocol.Verifier;
 import io.pbft.protocol.governance.Descriptor;
+import io.pbft.protocol.membership.InitialServices;
 import io.pbft.protocol.membership.JarRules;
 import io.pbft.protocol.membership.Registration;
 import io.pbft.protocol.message.Signed;
@@ -164,8 +164,12 @@ public final class World {
         List<Descriptor.Replica> replicas = IntStream.range(0, replicaKeys.size())
                 .mapToObj(id -> new Descriptor.Replica("127.0.0.1", 7_000 + id, replicaKeys.get(id)))
                 .toList();
-        ClusterConfig founded =
-                consortium.found(options.parties().organizations(), replicas, options.parameters(), genesisJars(), InitialServices.KEY_VALUE);
+        ClusterConfig founded = consortium.found(
+                options.parties().organizations(),
+                replicas,
+                options.parameters(),
+                genesisJars(),
+                InitialServices.KEY_VALUE);
         PublicKey operator = founded.charter().organizations().get(0).operatorKey();
         unclaimedSigners.put(NodeId.client(Administrators.FIRST_ID), scheme.signer(consortium.privateKey(operator)));
         return SimulatedIds.atLevel(options.featureLevel(), founded);

@@ -82,10 +82,10 @@ public final class QuotaApplication implements Application {
     }
 
     private record Machine(BiConsumer<Operation, State> writes) implements StateMachine {
-    @Override
-    public boolean checksPermissions() {
-        return true;
-    }
+        @Override
+        public boolean checksPermissions() {
+            return true;
+        }
 
         @Override
         public Bytes apply(Operation operation, State state) {

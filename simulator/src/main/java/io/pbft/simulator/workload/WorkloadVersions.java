@@ -68,10 +68,10 @@ public final class WorkloadVersions {
     private record VersionedMachine(int version) implements StateMachine {
         private static final WorkloadMachine MACHINE = new WorkloadMachine();
 
-    @Override
-    public boolean checksPermissions() {
-        return true;
-    }
+        @Override
+        public boolean checksPermissions() {
+            return true;
+        }
 
         @Override
         public Bytes apply(Operation operation, State state) {

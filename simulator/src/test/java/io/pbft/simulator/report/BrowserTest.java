@@ -225,7 +225,9 @@ class BrowserTest {
         windowWidth = 700;
         String dom = dom(HtmlReport.render(HtmlReportTest.run(HtmlReportTest.UNSAFE)));
         assertThat(dom).containsPattern("data-probe-texts=\"[^\"]*agreement violated");
-        assertThat(number(dom, "probe-details-hidden")).as("pixels below the window").isZero();
+        assertThat(number(dom, "probe-details-hidden"))
+                .as("pixels below the window")
+                .isZero();
         assertThat(dom).contains("data-ready=\"yes\"", "data-folded").doesNotContain("data-error");
         assertThat(number(dom, "arrows")).isNotNegative();
     }

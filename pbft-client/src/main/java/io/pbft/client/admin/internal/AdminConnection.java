@@ -21,7 +21,6 @@ import io.pbft.protocol.ClusterConfig.ReplicaInfo;
 import io.pbft.protocol.Era;
 import io.pbft.protocol.Rights;
 import io.pbft.protocol.governance.LedgerBudget;
-import io.pbft.protocol.legacy.LayerChecks;
 import io.pbft.protocol.membership.AdminOperation;
 import io.pbft.protocol.membership.AdminResult;
 import io.pbft.protocol.membership.AdminResult.Verdict;
@@ -335,7 +334,8 @@ public class AdminConnection implements AutoCloseable {
         try {
             return submitServiceChange(ServiceChange.activeVersionQuery(service, validUntilMillis()));
         } catch (AdminException e) {
-            // Until the first activation, replicas reject this query as earlier releases do. The other names start at 1.
+            // Until the first activation, replicas reject this query as earlier releases do. The other names start at
+            // 1.
             if (FeatureLevel.isActivationName(service) && e.getCause() instanceof OperationFailedException) {
                 return service.equals(FeatureLevel.SERVICE) ? FeatureLevel.BASE : 1;
             }
@@ -378,7 +378,9 @@ public class AdminConnection implements AutoCloseable {
         List<PublicKey> registered = readRegistryPages(
                         from -> new AdminOperation.ListRegistrations(Math.max(from, Administrators.FIRST_ID)))
                 .administratorKeys();
-        return signers.stream().filter(signer -> registered.contains(signer.publicKey())).toList();
+        return signers.stream()
+                .filter(signer -> registered.contains(signer.publicKey()))
+                .toList();
     }
 
     private long submit(AdminOperation operation) {

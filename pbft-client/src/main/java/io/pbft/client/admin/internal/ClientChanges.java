@@ -1,6 +1,5 @@
 package io.pbft.client.admin.internal;
 
-import io.pbft.protocol.membership.Feature;
 import io.pbft.client.admin.AdminException;
 import io.pbft.client.admin.AdminException.Reason;
 import io.pbft.crypto.Bytes;
@@ -9,6 +8,7 @@ import io.pbft.protocol.Limits;
 import io.pbft.protocol.Rights;
 import io.pbft.protocol.membership.AdminResult;
 import io.pbft.protocol.membership.AdminResult.Verdict;
+import io.pbft.protocol.membership.Feature;
 import io.pbft.protocol.membership.Registration;
 import java.util.function.IntConsumer;
 import java.util.function.IntFunction;

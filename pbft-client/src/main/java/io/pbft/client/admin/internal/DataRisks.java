@@ -1,14 +1,13 @@
 package io.pbft.client.admin.internal;
 
-import io.pbft.protocol.membership.Registration;
-import io.pbft.protocol.membership.FeatureLevel;
-import io.pbft.protocol.membership.Feature;
-import io.pbft.protocol.Rights;
-import java.util.Set;
 import io.pbft.protocol.ClusterConfig;
+import io.pbft.protocol.Rights;
 import io.pbft.protocol.governance.Action;
 import io.pbft.protocol.governance.Proposal;
+import io.pbft.protocol.membership.Feature;
+import io.pbft.protocol.membership.FeatureLevel;
 import io.pbft.protocol.membership.JarRules;
+import io.pbft.protocol.membership.Registration;
 import io.pbft.protocol.membership.ReplicaSummary;
 import io.pbft.protocol.membership.ServiceReport.Entry;
 import io.pbft.protocol.service.rules.JarBehavior;
@@ -19,6 +18,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.OptionalInt;
+import java.util.Set;
 import java.util.function.Consumer;
 import java.util.function.Function;
 import java.util.stream.Collectors;
@@ -74,18 +74,26 @@ public final class DataRisks {
                 .filter(report -> !Set.copyOf(report.classPath()).equals(BUILT_IN_SERVICES))
                 .count();
         if (Feature.GUARDED_SERVICES.isActiveAt(replicas.featureLevel())
-                || hosts < connection.activeConfig(connection.eraStatus()).quorum().weak()) {
+                || hosts
+                        < connection
+                                .activeConfig(connection.eraStatus())
+                                .quorum()
+                                .weak()) {
             return List.of();
         }
         List<Integer> restricted = connection.readRegistry().clients().stream()
-                .filter(client -> client.active() && !client.rights().equals(Rights.ALL) && !client.rights().equals(Rights.OBSERVER))
+                .filter(client -> client.active()
+                        && !client.rights().equals(Rights.ALL)
+                        && !client.rights().equals(Rights.OBSERVER))
                 .map(Registration::id)
                 .toList();
         return restricted.isEmpty()
                 ? List.of()
-                : List.of("Feature level 7 enforces --read-only and --prefix in embedded services and unpinned jars, so"
-                        + " operations of the restricted clients " + restricted + " may start to fail. If a service interprets"
-                        + " the permissions itself, first let it override StateMachine.checksPermissions on all replicas.");
+                : List.of(
+                        "Feature level 7 enforces --read-only and --prefix in embedded services and unpinned jars, so"
+                                + " operations of the restricted clients " + restricted
+                                + " may start to fail. If a service interprets"
+                                + " the permissions itself, first let it override StateMachine.checksPermissions on all replicas.");
     }
 
     /** Returns the IDs of the replicas that a proposal removes. */

@@ -1,12 +1,12 @@
 package io.pbft.client.admin.internal;
 
-import io.pbft.protocol.membership.Feature;
-import io.pbft.protocol.membership.OutcomeConfirmation;
 import io.pbft.client.admin.AdminException;
 import io.pbft.client.admin.AdminException.Reason;
 import io.pbft.protocol.ClusterConfig;
 import io.pbft.protocol.ClusterConfig.ReplicaInfo;
+import io.pbft.protocol.membership.Feature;
 import io.pbft.protocol.membership.FeatureLevel;
+import io.pbft.protocol.membership.OutcomeConfirmation;
 import io.pbft.protocol.membership.ReplicaSummary;
 import io.pbft.protocol.membership.ServiceChange;
 import io.pbft.protocol.membership.ServiceReport;
@@ -72,8 +72,10 @@ public final class ServiceActivation {
         if (!dryRun) {
             if (service.equals(OutcomeConfirmation.SERVICE)
                     && !Feature.CONFIRMED_SERVICES.isActiveAt(connection.readActiveVersion(FeatureLevel.SERVICE))) {
-                throw new AdminException(Reason.INVALID_REQUEST, failure + ", because the cluster lacks feature level 7. Run"
-                        + " 'pbft upgrade activate --service pbft-features=7' first");
+                throw new AdminException(
+                        Reason.INVALID_REQUEST,
+                        failure + ", because the cluster lacks feature level 7. Run"
+                                + " 'pbft upgrade activate --service pbft-features=7' first");
             }
             connection.submitServiceChange(
                     new ServiceChange(service, before, version, AdminConnection.validUntilMillis()));

@@ -1,7 +1,5 @@
 package io.pbft.replica.core.admin;
 
-import io.pbft.protocol.membership.OutcomeConfirmation;
-import io.pbft.protocol.membership.Feature;
 import io.pbft.crypto.Bytes;
 import io.pbft.crypto.PublicKey;
 import io.pbft.protocol.MalformedMessage;
@@ -10,7 +8,9 @@ import io.pbft.protocol.governance.Charter;
 import io.pbft.protocol.membership.AdminOperation;
 import io.pbft.protocol.membership.AdminResult;
 import io.pbft.protocol.membership.Change.Approval;
+import io.pbft.protocol.membership.Feature;
 import io.pbft.protocol.membership.LearnerIds;
+import io.pbft.protocol.membership.OutcomeConfirmation;
 import io.pbft.protocol.membership.Plan;
 import io.pbft.protocol.membership.RecoveryAgentIds;
 import io.pbft.protocol.membership.Registration;
@@ -98,8 +98,10 @@ final class AdminExecutor {
         if (forService == AdminResult.Verdict.DONE && activatesPruning(operation)) {
             renewals.activatePruning();
         } else if (forService == AdminResult.Verdict.DONE && hasExactVerdicts) {
-            // The application executes these operations if they are valid at the start of the batch, and they then do not
-            // arrive here. This operation became valid only through an earlier operation of its batch, such as the rotation of a
+            // The application executes these operations if they are valid at the start of the batch, and they then do
+            // not
+            // arrive here. This operation became valid only through an earlier operation of its batch, such as the
+            // rotation of a
             // key, so it has not run. Lower levels must still report it as done.
             return result(AdminResult.Verdict.OUTDATED);
         }
@@ -110,7 +112,8 @@ final class AdminExecutor {
             return result(proposals.execute(seq, submit.approved(), timeMillis));
         }
         if (operation instanceof AdminOperation.ChangeRegistration make) {
-            AdminResult.Verdict verdict = clients.acceptsOperationLimits || make.registration().rights().operations().isEmpty()
+            AdminResult.Verdict verdict = clients.acceptsOperationLimits
+                            || make.registration().rights().operations().isEmpty()
                     ? rules.validate(make.approved(), timeMillis)
                     : AdminResult.Verdict.NOT_POSSIBLE;
             if (verdict == AdminResult.Verdict.DONE) {
@@ -253,12 +256,16 @@ final class AdminExecutor {
         }
         if (decoded instanceof AdminOperation.SubmitProposal submit) {
             return submit.approved().proposal().actions().stream()
-                    .filter(action -> action instanceof Action.ChangeJar || action.equals(OutcomeConfirmation.ACTIVATION));
+                    .filter(action ->
+                            action instanceof Action.ChangeJar || action.equals(OutcomeConfirmation.ACTIVATION));
         }
-        if (decoded instanceof AdminOperation.ActivateService activate && OutcomeConfirmation.isActivation(activate.change())) {
+        if (decoded instanceof AdminOperation.ActivateService activate
+                && OutcomeConfirmation.isActivation(activate.change())) {
             return Stream.of(OutcomeConfirmation.ACTIVATION);
         }
-        return decoded instanceof AdminOperation.ChangeJar jar ? Stream.of(jar.change().action()) : Stream.empty();
+        return decoded instanceof AdminOperation.ChangeJar jar
+                ? Stream.of(jar.change().action())
+                : Stream.empty();
     }
 
     boolean isApproved(long seq, Bytes change, long timeMillis) {

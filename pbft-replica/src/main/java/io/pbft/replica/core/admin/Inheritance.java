@@ -87,7 +87,9 @@ public final class Inheritance {
         // Discard the recorded size of the state. Founding a successor also migrates the entries of the etcd service,
         // and that migration does not update the size. If there is a size limit, the successor measures its state
         // again.
-        entries.put(StoredSettings.KEY, Optional.of(settings.inherit(clusterId, successorId).encode()));
+        entries.put(
+                StoredSettings.KEY,
+                Optional.of(settings.inherit(clusterId, successorId).encode()));
     }
 
     private boolean isCopied(Bytes key) {

@@ -1,12 +1,11 @@
 package io.pbft.replica.core.admin;
 
-import java.util.function.Predicate;
-import io.pbft.protocol.governance.Action;
 import io.pbft.checkpoint.StateView;
 import io.pbft.crypto.Bytes;
 import io.pbft.crypto.PublicKey;
 import io.pbft.protocol.Administrators;
 import io.pbft.protocol.Rights;
+import io.pbft.protocol.governance.Action;
 import io.pbft.protocol.governance.Identities;
 import io.pbft.protocol.governance.LedgerBudget;
 import io.pbft.protocol.governance.Ownership;
@@ -35,6 +34,7 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
 import java.util.TreeMap;
+import java.util.function.Predicate;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
@@ -335,7 +335,9 @@ public final class Registry implements RegistryView {
     private static Stream<Bytes> jarChanges(Request request) {
         return request.client() < Administrators.FIRST_ID
                 ? Stream.empty()
-                : request.operations().stream().filter(operation -> confirmationChanges(operation).findAny().isPresent());
+                : request.operations().stream()
+                        .filter(operation ->
+                                confirmationChanges(operation).findAny().isPresent());
     }
 
     /** Returns the changes of jars in an administrative operation, and any activation of confirmed outcomes for all batches. */
@@ -345,7 +347,9 @@ public final class Registry implements RegistryView {
 
     @Override
     public boolean hasApprovedChange(long seq, Request request, long timeMillis, Predicate<Action> selected) {
-        return jarChanges(request).filter(change -> confirmationChanges(change).anyMatch(selected)).anyMatch(change -> executor.isApproved(seq, change, timeMillis));
+        return jarChanges(request)
+                .filter(change -> confirmationChanges(change).anyMatch(selected))
+                .anyMatch(change -> executor.isApproved(seq, change, timeMillis));
     }
 
     /**

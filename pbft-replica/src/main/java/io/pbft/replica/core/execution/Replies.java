@@ -59,8 +59,7 @@ public final class Replies {
             resendCountTick = state.currentTick();
             resendsByRequester.clear();
         }
-        if (resendsByRequester.merge(requester, 1, Integer::sum) > RESENDS_PER_TICK
-                || !quota.hasCapacity(requester)) {
+        if (resendsByRequester.merge(requester, 1, Integer::sum) > RESENDS_PER_TICK || !quota.hasCapacity(requester)) {
             state.countIgnored(IgnoreReason.REQUEST_RETRANSMISSION_RATE_LIMITED);
             return;
         }
@@ -75,11 +74,12 @@ public final class Replies {
                     ? state.clientTable.probeReply(request, state.lastExecuted())
                     : state.clientTable.cachedReply(request.client(), request.epoch(), number);
             if (reply != null) {
-                boolean full = from.isClient() ? sendsFullResult(request, reply) : reply.result().size() <= SMALL_RESULT_BYTES;
+                boolean full = from.isClient()
+                        ? sendsFullResult(request, reply)
+                        : reply.result().size() <= SMALL_RESULT_BYTES;
                 replies.add(buildReply(request.client(), request.epoch(), number, reply, full));
                 // The result is hashed again even if only its digest is sent.
-                quota.charge(
-                        requester, REPLY_OVERHEAD_BYTES + reply.result().size());
+                quota.charge(requester, REPLY_OVERHEAD_BYTES + reply.result().size());
             }
         }
         if (!replies.isEmpty()) {
@@ -93,7 +93,8 @@ public final class Replies {
         if (reply == null) {
             state.countIgnored(IgnoreReason.REPLY_FETCH_NOT_CACHED);
             if (state.clientTable.isSessionExpired(client.index(), epoch)) {
-                // The client no longer retransmits the request, so it would not learn otherwise that the result is lost.
+                // The client no longer retransmits the request, so it would not learn otherwise that the result is
+                // lost.
                 out.add(new Effect.Send(client, new Refusal(epoch, number, Refusal.Reason.SESSION_EXPIRED)));
             }
             return;

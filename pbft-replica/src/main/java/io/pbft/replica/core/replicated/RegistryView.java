@@ -1,8 +1,7 @@
 package io.pbft.replica.core.replicated;
 
-import java.util.function.Predicate;
-import io.pbft.protocol.governance.Action;
 import io.pbft.crypto.PublicKey;
+import io.pbft.protocol.governance.Action;
 import io.pbft.protocol.governance.LedgerBudget;
 import io.pbft.protocol.governance.Ownership;
 import io.pbft.protocol.membership.Plan;
@@ -14,6 +13,7 @@ import io.pbft.protocol.message.client.Request;
 import io.pbft.replica.core.Concern;
 import java.util.List;
 import java.util.Optional;
+import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 
 /**

@@ -1,18 +1,18 @@
 package io.pbft.replica.core.replicated;
 
-import io.pbft.protocol.membership.OutcomeConfirmation;
-import io.pbft.protocol.membership.InitialServices;
-import io.pbft.protocol.governance.Action;
 import io.pbft.checkpoint.StateView;
 import io.pbft.crypto.Bytes;
 import io.pbft.crypto.Digest;
 import io.pbft.protocol.ClusterSettings;
 import io.pbft.protocol.Limits;
 import io.pbft.protocol.MalformedMessage;
+import io.pbft.protocol.governance.Action;
 import io.pbft.protocol.membership.ClusterIds;
 import io.pbft.protocol.membership.Feature;
 import io.pbft.protocol.membership.FeatureLevel;
+import io.pbft.protocol.membership.InitialServices;
 import io.pbft.protocol.membership.JarRules;
+import io.pbft.protocol.membership.OutcomeConfirmation;
 import io.pbft.protocol.service.JarVersion;
 import io.pbft.protocol.wire.WireReader;
 import io.pbft.protocol.wire.WireWriter;
@@ -114,7 +114,8 @@ public record StoredSettings(
     }
 
     public StoredSettings withSettings(ClusterSettings next) {
-        return new StoredSettings(next, nextUnmeasuredKey, layerChecksActivated, jars, featureLevel, rules, suspended, confirmsAll);
+        return new StoredSettings(
+                next, nextUnmeasuredKey, layerChecksActivated, jars, featureLevel, rules, suspended, confirmsAll);
     }
 
     public StoredSettings withJars(List<JarVersion> next) {
@@ -123,7 +124,8 @@ public record StoredSettings(
     }
 
     public StoredSettings withSuspended(List<JarVersion> next) {
-        return new StoredSettings(settings, nextUnmeasuredKey, layerChecksActivated, jars, featureLevel, rules, next, confirmsAll);
+        return new StoredSettings(
+                settings, nextUnmeasuredKey, layerChecksActivated, jars, featureLevel, rules, next, confirmsAll);
     }
 
     public StoredSettings withRules(String service, JarRules chosen) {
@@ -167,20 +169,24 @@ public record StoredSettings(
      */
     public boolean mayStartChain(Action action) {
         if (action instanceof Action.ChangeJar change) {
-            return !Feature.EXACT_VERDICTS.isActiveAt(featureLevel) || (change.confirmsOutcomes() && !isOutdated(change));
+            return !Feature.EXACT_VERDICTS.isActiveAt(featureLevel)
+                    || (change.confirmsOutcomes() && !isOutdated(change));
         }
         return action.equals(OutcomeConfirmation.ACTIVATION) && Feature.CONFIRMED_SERVICES.isActiveAt(featureLevel);
     }
 
     private boolean isOutdated(Action.ChangeJar change) {
         return JarVersion.find(jars, change.next().service())
-                .map(now -> now.version() != change.previousVersion() || !now.digest().equals(change.replaced()) || now.equals(change.next()))
+                .map(now -> now.version() != change.previousVersion()
+                        || !now.digest().equals(change.replaced())
+                        || now.equals(change.next()))
                 .orElse(!change.replaced().equals(Digest.ZERO));
     }
 
     /** Returns these settings with the {@link OutcomeConfirmation}, and at least the level that it needs. */
     public StoredSettings confirmingAll() {
-        return new StoredSettings(settings, nextUnmeasuredKey, layerChecksActivated, jars, featureLevel, rules, suspended, true)
+        return new StoredSettings(
+                        settings, nextUnmeasuredKey, layerChecksActivated, jars, featureLevel, rules, suspended, true)
                 .withLevelAtLeast(Feature.CONFIRMED_SERVICES.level());
     }
 
@@ -189,7 +195,8 @@ public record StoredSettings(
      * cluster's founders have excluded embedded services. A successor of an earlier generation must keep its initial state.
      */
     public StoredSettings inherit(Digest oldId, Digest newId) {
-        boolean startsConfirming = Feature.CONFIRMED_SERVICES.isInitialIn(newId) && ClusterIds.initialServices(oldId).embedded();
+        boolean startsConfirming = Feature.CONFIRMED_SERVICES.isInitialIn(newId)
+                && ClusterIds.initialServices(oldId).embedded();
         return (startsConfirming ? confirmingAll() : this).withoutSize();
     }
 
@@ -205,7 +212,8 @@ public record StoredSettings(
                 jars,
                 Math.max(featureLevel, level),
                 rules,
-                suspended, confirmsAll);
+                suspended,
+                confirmsAll);
     }
 
     /** Returns whether the level differs from that of a state without one. */
@@ -227,7 +235,8 @@ public record StoredSettings(
                 jars,
                 featureLevel,
                 rules,
-                suspended, confirmsAll);
+                suspended,
+                confirmsAll);
     }
 
     /** Returns whether the size includes this key. */

@@ -1,12 +1,12 @@
 package io.pbft.replica.core.state;
 
-import java.util.function.Predicate;
-import io.pbft.protocol.governance.Action;
 import io.pbft.checkpoint.StateView;
+import io.pbft.protocol.governance.Action;
 import io.pbft.protocol.message.Batch;
 import io.pbft.protocol.message.client.Request;
 import io.pbft.replica.core.replicated.StoredSettings;
 import java.util.List;
+import java.util.function.Predicate;
 
 /**
  * Delays a batch that changes a service's jar, or turns on the confirmation of all outcomes, until the state before that

@@ -1,7 +1,7 @@
 package io.pbft.replica.host.limits;
 
-import io.pbft.protocol.service.rules.JarBehavior;
 import io.pbft.crypto.Bytes;
+import io.pbft.protocol.service.rules.JarBehavior;
 import io.pbft.replica.Operation;
 import io.pbft.replica.host.bytecode.IndexDigest;
 import io.pbft.replica.limits.CallContext;
@@ -59,7 +59,9 @@ public final class HostContext implements CallContext {
 
     @Override
     public boolean guardsServices() {
-        return isInJar || meter.level > 0 ? JarBehavior.GUARDED_BY_DEFAULT.appliesAt(meter.level) : clusterGuardsServices;
+        return isInJar || meter.level > 0
+                ? JarBehavior.GUARDED_BY_DEFAULT.appliesAt(meter.level)
+                : clusterGuardsServices;
     }
 
     @Override

@@ -33,7 +33,8 @@ public final class EmbeddedServices {
     }
 
     private static boolean isBuiltIn(String name) {
-        return Stream.of(BuiltInService.values()).anyMatch(service -> service.serviceName().equals(name));
+        return Stream.of(BuiltInService.values())
+                .anyMatch(service -> service.serviceName().equals(name));
     }
 
     /**
@@ -54,7 +55,8 @@ public final class EmbeddedServices {
                     "",
                     "cannot start with an embedded service or an unpinned jar, because the cluster was created for built-in"
                             + " services and pinned jars only, and would not confirm that service's outcomes. Use a pinned"
-                            + " jar, or create the cluster with --services " + declared.withEmbedded(true).toOption());
+                            + " jar, or create the cluster with --services "
+                            + declared.withEmbedded(true).toOption());
         }
     }
 }

@@ -74,7 +74,8 @@ public record Margin(
                                 + "."))
                 .toList();
         // Nothing is missing before the first batch. A faulty replica cannot hide a batch that a correct one reports.
-        boolean isFresh = running.stream().allMatch(probe -> Diagnosis.status(probe).lastExecuted() == 0);
+        boolean isFresh =
+                running.stream().allMatch(probe -> Diagnosis.status(probe).lastExecuted() == 0);
         List<Integer> unobserved = ids.stream()
                 .filter(id -> !isFresh)
                 .filter(id -> voters.stream().anyMatch(probe -> probe.id() != id && !hasObservedCommit(probe, id)))

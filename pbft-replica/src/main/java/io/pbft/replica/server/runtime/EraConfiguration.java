@@ -1,6 +1,5 @@
 package io.pbft.replica.server.runtime;
 
-import io.pbft.replica.server.config.EmbeddedServices;
 import io.pbft.checkpoint.store.StateStore;
 import io.pbft.crypto.Bytes;
 import io.pbft.crypto.Ed25519;
@@ -16,6 +15,7 @@ import io.pbft.replica.core.Recovered;
 import io.pbft.replica.core.replicated.StoredSettings;
 import io.pbft.replica.server.ReplicaFolder;
 import io.pbft.replica.server.config.ClientEditGuard;
+import io.pbft.replica.server.config.EmbeddedServices;
 import io.pbft.replica.server.config.FormerMembers;
 import io.pbft.replica.server.config.JarServices;
 import io.pbft.replica.server.config.PeerConfigTracker;

@@ -1,6 +1,5 @@
 package io.pbft.replica.server.status;
 
-import io.pbft.replica.server.config.EmbeddedServices;
 import io.pbft.checkpoint.State;
 import io.pbft.checkpoint.store.StateStore;
 import io.pbft.crypto.Digest;
@@ -17,6 +16,7 @@ import io.pbft.replica.core.replicated.StoredSettings;
 import io.pbft.replica.host.PinnedServices;
 import io.pbft.replica.host.timer.FailedTimers;
 import io.pbft.replica.host.timer.TimerHold;
+import io.pbft.replica.server.config.EmbeddedServices;
 import io.pbft.replica.server.config.JarServices;
 import io.pbft.replica.server.config.ServiceBuild;
 import io.pbft.replica.service.Services;

@@ -1,11 +1,11 @@
 package io.pbft.replica.server.status;
 
-import io.pbft.protocol.membership.OutcomeConfirmation;
 import com.fasterxml.jackson.annotation.JsonIgnoreProperties;
 import io.pbft.protocol.ClusterConfig;
 import io.pbft.protocol.legacy.LayerChecks;
 import io.pbft.protocol.membership.Feature;
 import io.pbft.protocol.membership.FeatureLevel;
+import io.pbft.protocol.membership.OutcomeConfirmation;
 import io.pbft.replica.core.CoreEvent;
 import io.pbft.replica.server.ReplicaStatus;
 import io.pbft.replica.server.config.ServiceIdentity;

@@ -374,7 +374,8 @@ class ProposalExecutorTest {
                 state.entrySet().stream()
                         .map(entry -> new StateView.Entry(entry.getKey(), entry.getValue()))
                         .toList(),
-                EraConfig.of(next), next.clusterId());
+                EraConfig.of(next),
+                next.clusterId());
         state.clear();
         inheritance.entries().forEach((key, value) -> value.ifPresent(present -> state.put(key, present)));
         first = next;

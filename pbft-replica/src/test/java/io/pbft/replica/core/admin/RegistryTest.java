@@ -3,8 +3,6 @@ package io.pbft.replica.core.admin;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import org.junit.jupiter.params.provider.CsvSource;
-import org.junit.jupiter.params.ParameterizedTest;
 import io.pbft.checkpoint.StateView;
 import io.pbft.crypto.Bytes;
 import io.pbft.crypto.Digest;
@@ -55,6 +53,8 @@ import java.util.Set;
 import java.util.TreeMap;
 import java.util.stream.IntStream;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 
 /** Tests adding clients, revoking them and rotating their keys through the replicated registry of a running cluster. */
 class RegistryTest {
@@ -142,7 +142,8 @@ class RegistryTest {
 
     @Test
     void limitToOperationsNeedsLevel7() {
-        Registration limited = new Registration(2, key(world, "new"), "", Rights.ALL.withOperations(List.of("a/B")), true, 0);
+        Registration limited =
+                new Registration(2, key(world, "new"), "", Rights.ALL.withOperations(List.of("a/B")), true, 0);
         world.featureLevel = 6;
         assertThat(make(limited)).isEqualTo(Verdict.NOT_POSSIBLE);
         world.featureLevel = 7;
@@ -560,18 +561,22 @@ class RegistryTest {
     @CsvSource({"6, DONE", "7, OUTDATED"})
     void changeThatOnlyARotationInItsBatchApprovesIsRefusedFromLevel7(int level, AdminResult.Verdict verdict) {
         Registration rotated = registration(ADMIN, key(world, "next"), GenesisRegistry.FIRST_CONFIGURATION_NUMBER);
-        Bytes rotate = new AdminOperation.ChangeRegistration(new Change(rotated, 10)
-                .approve(CoreHarness.CLUSTER, List.of(signer(world, "key " + ADMIN)))).encode();
+        Bytes rotate = new AdminOperation.ChangeRegistration(
+                        new Change(rotated, 10).approve(CoreHarness.CLUSTER, List.of(signer(world, "key " + ADMIN))))
+                .encode();
         Bytes limit = new AdminOperation.ChangeSettings(new SettingsChange(0, 1_000, Set.of(), 10)
-                .approve(CoreHarness.CLUSTER, List.of(signer(world, "next")))).encode();
+                        .approve(CoreHarness.CLUSTER, List.of(signer(world, "next"))))
+                .encode();
         Registry registry = registry(founders());
         registry.setFeatureLevel(level);
 
         assertThat(registry.admitToStateMachine(1, limit, 10)).isEmpty();
         registry.executeAdminOperation(1, ADMIN, rotate, 10, 1_000);
-        Bytes result = registry.executeAdminOperation(1, ADMIN, limit, 10, 1_000).result();
+        Bytes result =
+                registry.executeAdminOperation(1, ADMIN, limit, 10, 1_000).result();
 
-        assertThat(((AdminResult.ChangeResult) AdminResult.decode(result)).verdict()).isEqualTo(verdict);
+        assertThat(((AdminResult.ChangeResult) AdminResult.decode(result)).verdict())
+                .isEqualTo(verdict);
     }
 
     @Test

@@ -123,8 +123,7 @@ public final class RegistryCommand implements Callable<Integer> {
                     false, "--rounds and --turn-millis must be at least 1, and --warm-up-rounds at least 0.");
         }
         if (bank == null ? singleThread || mixed : gatewayOnly) {
-            return new Verdict(
-                    false, "--single-thread and --mixed need --bank, and --gateway-only excludes it.");
+            return new Verdict(false, "--single-thread and --mixed need --bank, and --gateway-only excludes it.");
         }
         if (mixed && (baseline == null || singleThread)) {
             return new Verdict(false, "--mixed needs --baseline, and excludes --single-thread.");
