@@ -461,6 +461,16 @@ class TableChangesTest {
                 "false | enum E { X; final List<Integer> all = new ArrayList<>(); } | E.valueOf(\"X\").all.size()",
                 "false | enum E { X; private static final Set<E> S = new TreeSet<>(); static int f() { return S.size(); } }"
                         + " | Optional.of(n).map(each -> E.f()).get()",
+                "false | enum E { X; private static final int[] A = {1}; int f() { return A[0]; } } | E.X.f()",
+                "false | enum E implements java.util.function.IntSupplier { X; private static final int[] A = {1};"
+                        + " public int getAsInt() { return A[0]; } } | OptionalInt.empty().orElseGet(E.X)",
+                "false | enum E { X; private static int x; public String toString() { return \"\" + x; } }"
+                        + " | String.valueOf(E.X).length()",
+                "false | static int x; static final int X = OptionalInt.empty().orElseGet(() -> x); | X",
+                "true | enum E { X, Y; private static final E[] ALL = values(); E next() { return ALL[0]; } }"
+                        + " | switch (E.values()[n % 2]) { case X -> 1; case Y -> 0; }",
+                "true | static int x; static final Index<Row> C = Index.of(\"c\", Integer.class, r -> x);"
+                        + " static final List<Integer> X = List.of(1); | X.get(0)",
                 "true | static final Map<String, Integer> X = Map.of(\"a\", 1); static int unrelated; | X.get(\"a\")",
                 "true | record R(int x, String s) {} static final List<R> X = List.of(new R(1, \"\")); | X.get(0).x()",
                 "true | static final java.math.BigDecimal X = java.math.BigDecimal.TEN; | X.intValue()",
@@ -522,6 +532,20 @@ class TableChangesTest {
         activate("/*migration*/", "T.drop(state);", "Tables.of(T)", "Tables.of()");
         finish();
         assertThat(count("")).isZero();
+    }
+
+    @Test
+    void buildListsADuplicateWhoseRowWasRewrittenAfterItFailedInADifferentIndex() throws IOException {
+        start(7, 2_100, "group(r.n())", "r.n()");
+        put(2_099, 5);
+        activate("group(r.n())", "r.n()", "Integer.class, Row::id)", "Integer.class, r -> 1 / (2099 - r.id()))");
+        finish();
+        activate(unique("r.n()"));
+        while (count("_index#t#a#0000000000000000005#") != 1) {
+            apply("cancel");
+        }
+        put(2_099, 5);
+        assertThat(finishAndReport()).contains("already share 1 of its keys");
     }
 
     @Test

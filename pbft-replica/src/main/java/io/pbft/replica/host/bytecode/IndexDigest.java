@@ -92,7 +92,7 @@ public final class IndexDigest {
             digest.addKeyType(keyType);
             String hash = digest.hash();
             return JarBehavior.REBUILDS_FOR_STATIC_DATA.applies()
-                            && new StaticData(digest::load).mayBeMutableIn(digest.methods)
+                            && new StaticData(digest::load).mayBeMutableIn(digest.methods, digest.classes.values())
                     ? Bytes.EMPTY
                     : Bytes.utf8(rowVersion + ":" + hash);
         } catch (RuntimeException unsupported) {

@@ -2,12 +2,14 @@ package io.pbft.replica.host.bytecode;
 
 import java.util.ArrayDeque;
 import java.util.ArrayList;
+import java.util.Collection;
 import java.util.Deque;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Set;
 import java.util.function.Function;
 import java.util.regex.Pattern;
+import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import org.objectweb.asm.Handle;
 import org.objectweb.asm.Opcodes;
@@ -33,6 +35,7 @@ final class StaticData {
                     + "|io/pbft/(crypto/(Bytes|Digest)|protocol/service/Format|replica/table/(Index|Table|Tables))"
                     + "|org/slf4j/Logger");
     private static final Pattern FREEZES = Pattern.compile("java/util/(List|Set|Map)\\.(of|ofEntries|copyOf)");
+    private static final Pattern DECLARES = Pattern.compile("io/pbft/replica/table/(Index\\.of|Table\\.withConversion)");
 
     /** Matches a generic type whose arguments are plain classes. */
     private static final Pattern WITH_ELEMENTS = Pattern.compile("[^<]+<(L[^;<]+;)+>;");
@@ -49,9 +52,12 @@ final class StaticData {
         this.classes = classes;
     }
 
-    /** @param methods all code that the digest covers, starting with the declaration of the function */
-    boolean mayBeMutableIn(List<MethodNode> methods) {
-        for (MethodNode method : withoutUncalled(methods)) {
+    /**
+     * @param methods all code that the digest covers, starting with the declaration of the function
+     * @param owners the classes of these methods
+     */
+    boolean mayBeMutableIn(List<MethodNode> methods, Collection<ClassNode> owners) {
+        for (MethodNode method : withoutUncalled(methods, owners)) {
             for (AbstractInsnNode node : method.instructions) {
                 if (node instanceof FieldInsnNode access && readsMutable(access, method)) {
                     return true;
@@ -68,12 +74,18 @@ final class StaticData {
         return false;
     }
 
-    /** The digest often covers a whole class, such as an enum with a static method that looks up a constant in a map. */
-    private static List<MethodNode> withoutUncalled(List<MethodNode> methods) {
+    /** The digest often covers a whole class, such as an enum with a method that looks up a constant in a map. */
+    private static List<MethodNode> withoutUncalled(List<MethodNode> methods, Collection<ClassNode> owners) {
+        // Of an enum without interfaces, a library can call only toString.
+        Set<MethodNode> ofPlainEnums = owners.stream()
+                .filter(type -> "java/lang/Enum".equals(type.superName) && type.interfaces.isEmpty())
+                .flatMap(type -> type.methods.stream())
+                .collect(Collectors.toSet());
         List<MethodNode> reached = new ArrayList<>();
         List<MethodNode> rest = new ArrayList<>();
         for (MethodNode method : methods) {
-            (has(method.access, Opcodes.ACC_STATIC) && !method.name.equals("<clinit>") ? rest : reached).add(method);
+            boolean needsCall = has(method.access, Opcodes.ACC_STATIC) || ofPlainEnums.contains(method);
+            (needsCall && !method.name.matches("<clinit>|<init>|toString") ? rest : reached).add(method);
         }
         for (int i = 0; i < reached.size(); i++) {
             List<String> called = Stream.of(reached.get(i).instructions.toArray())
@@ -85,7 +97,10 @@ final class StaticData {
     }
 
     private static Stream<String> targets(AbstractInsnNode node) {
-        if (node instanceof InvokeDynamicInsnNode dynamic) {
+        // An initializer that declares a different index or a conversion does not run its function.
+        boolean isDeclaration =
+                node.getNext() instanceof MethodInsnNode next && DECLARES.matcher(next.owner + "." + next.name).matches();
+        if (node instanceof InvokeDynamicInsnNode dynamic && !isDeclaration) {
             return Stream.of(dynamic.bsmArgs).map(each -> each instanceof Handle it ? it.getName() + it.getDesc() : "");
         }
         return node instanceof MethodInsnNode call ? Stream.of(call.name + call.desc) : Stream.empty();
