@@ -215,6 +215,9 @@ final class BuildStep<V> {
                 layout.startBuild(state, index.name);
                 restarts = true;
             }
+        }
+        // The entry may already exist, because the replacement of a failed row writes all of its entries.
+        if (isRetry || building.contains(index.name)) {
             new UniqueKeys<>(table, state).onIndexed(index, row, entry);
         }
     }
