@@ -35,7 +35,8 @@ final class StaticData {
                     + "|io/pbft/(crypto/(Bytes|Digest)|protocol/service/Format|replica/table/(Index|Table|Tables))"
                     + "|org/slf4j/Logger");
     private static final Pattern FREEZES = Pattern.compile("java/util/(List|Set|Map)\\.(of|ofEntries|copyOf)");
-    private static final Pattern DECLARES = Pattern.compile("io/pbft/replica/table/(Index\\.of|Table\\.withConversion)");
+    private static final Pattern DECLARES =
+            Pattern.compile("io/pbft/replica/table/(Index\\.of|Table\\.withConversion)");
 
     /** Matches a generic type whose arguments are plain classes. */
     private static final Pattern WITH_ELEMENTS = Pattern.compile("[^<]+<(L[^;<]+;)+>;");
@@ -98,8 +99,8 @@ final class StaticData {
 
     private static Stream<String> targets(AbstractInsnNode node) {
         // An initializer that declares a different index or a conversion does not run its function.
-        boolean isDeclaration =
-                node.getNext() instanceof MethodInsnNode next && DECLARES.matcher(next.owner + "." + next.name).matches();
+        boolean isDeclaration = node.getNext() instanceof MethodInsnNode next
+                && DECLARES.matcher(next.owner + "." + next.name).matches();
         if (node instanceof InvokeDynamicInsnNode dynamic && !isDeclaration) {
             return Stream.of(dynamic.bsmArgs).map(each -> each instanceof Handle it ? it.getName() + it.getDesc() : "");
         }
