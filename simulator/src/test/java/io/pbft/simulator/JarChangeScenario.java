@@ -7,9 +7,17 @@ import static io.pbft.simulator.RepairCluster.SERVICE;
 import io.pbft.checkpoint.State;
 import io.pbft.checkpoint.StateView;
 import io.pbft.crypto.Bytes;
+import io.pbft.protocol.Outcome;
+import io.pbft.protocol.ReplyLeaf;
+import io.pbft.protocol.Rights;
 import io.pbft.protocol.governance.Action;
+import io.pbft.protocol.governance.ClientRecord;
+import io.pbft.protocol.membership.AdminOperation;
+import io.pbft.protocol.membership.AdminResult;
+import io.pbft.protocol.membership.AdminResult.ChangeResult;
 import io.pbft.protocol.membership.FeatureLevel;
 import io.pbft.protocol.membership.OutcomeConfirmation;
+import io.pbft.protocol.membership.TimerCancellation;
 import io.pbft.protocol.service.Service;
 import io.pbft.replica.Operation;
 import io.pbft.replica.StateMachine;
@@ -17,6 +25,7 @@ import io.pbft.replica.service.ServiceProvider;
 import io.pbft.simulator.CharterCluster.Violation;
 import io.pbft.simulator.model.ModelCheck;
 import io.pbft.simulator.world.SplitMix64;
+import java.util.List;
 import java.util.Random;
 import java.util.Set;
 import java.util.stream.IntStream;
@@ -25,7 +34,8 @@ import java.util.stream.LongStream;
 /**
  * Replaces a jar without confirmation while replicas restart. In odd seeds, that jar has diverged unnoticed. No correct
  * replica may then run the new jar, and each must sign a state with all acknowledged writes, which a repair can keep.
- * Half of the seeds turn on the confirmation of all batches instead, for which the same must hold.
+ * Half of the seeds turn on the confirmation of all batches instead, for which the same must hold. Every seed first raises
+ * the feature level, and checks that level's rules for administrative changes.
  */
 public final class JarChangeScenario {
     private static final int LAST_LEVEL_WITH_OPT_OUT = 6;
@@ -76,6 +86,9 @@ public final class JarChangeScenario {
             for (int left = cluster.genesis.parameters().window(); left > 0; left--) {
                 write("");
             }
+            long diverging = submit("differ");
+            cluster.sleep(2_000);
+            require(!cluster.replies.containsKey(diverging), "a replica reveals a result that no quorum shares");
         }
         ModelCheck model = new ModelCheck(cluster.genesis.quorum(), cluster.genesis.parameters(), Set.of(0));
         cluster.modelSteps.forEach(step -> model.apply(step).ifPresent(problem -> require(false, problem)));
@@ -91,14 +104,38 @@ public final class JarChangeScenario {
         cluster.start(0);
         cluster.enact(upgradeTo(2).withoutConfirmation());
         if (featureLevel > LAST_LEVEL_WITH_OPT_OUT) {
-            cluster.enact(new Action.ActivateService(FeatureLevel.SERVICE, LAST_LEVEL_WITH_OPT_OUT, featureLevel));
+            raiseLevelAndActivateInOneBatch();
             resubmitOutdatedChange();
+            revokeAndCancelInOneBatch();
         }
         for (int left = random.nextInt(12); left > 0; left--) {
             write("");
         }
         write(withDivergence ? "differ" : "");
         return cluster.propose(confirmsAll ? OutcomeConfirmation.ACTIVATION : upgradeTo(3));
+    }
+
+    private void raiseLevelAndActivateInOneBatch() {
+        Action raise = new Action.ActivateService(FeatureLevel.SERVICE, LAST_LEVEL_WITH_OPT_OUT, featureLevel);
+        ReplyLeaf activation = cluster.await(
+                cluster.administer(cluster.proposal(raise), cluster.proposal(OutcomeConfirmation.ACTIVATION)));
+        require(
+                activation.outcome() != Outcome.EXECUTED || isStableUpTo(activation.seq() - 1),
+                "the confirmation starts without a stable checkpoint");
+    }
+
+    /** An operator may cancel the timers of a revoked client, so the revocation makes the cancellation valid too late to run. */
+    private void revokeAndCancelInOneBatch() {
+        ClientRecord client = new ClientRecord(cluster.signer("revoked").publicKey(), "", "b", Rights.ALL);
+        cluster.enact(new Action.AddClient(client, 0));
+        AdminOperation cancel = new AdminOperation.CancelTimers(new TimerCancellation(1, "", Long.MAX_VALUE)
+                .approve(cluster.genesis.clusterId(), List.of(cluster.signer("b operator"))));
+        long session = cluster.administer(cluster.proposal(new Action.RevokeClient(1, "b")), cancel);
+        cluster.await(session);
+        ChangeResult result = (ChangeResult) AdminResult.decode(cluster.results.get(session));
+        require(
+                result.verdict() != AdminResult.Verdict.DONE || result.number() == 0,
+                "a change that did not run is done, and has cancelled timers that never existed");
     }
 
     private void resubmitOutdatedChange() {
@@ -120,9 +157,11 @@ public final class JarChangeScenario {
     }
 
     private void write(String payload) {
-        writtenSeq = cluster.await(
-                        cluster.submit(0, "client", Service.prefix(SERVICE).concat(Bytes.utf8(payload))))
-                .seq();
+        writtenSeq = cluster.await(submit(payload)).seq();
+    }
+
+    private long submit(String payload) {
+        return cluster.submit(0, "client", Service.prefix(SERVICE).concat(Bytes.utf8(payload)));
     }
 
     private Action.ChangeJar upgradeTo(int version) {

@@ -94,6 +94,9 @@ final class RepairCluster {
     /** The last reply of a correct replica in each session. A Byzantine replica can turn any reply into an acknowledgment. */
     final Map<Long, ReplyLeaf> replies = new TreeMap<>();
 
+    /** The result in the last reply of each session. */
+    final Map<Long, Bytes> results = new TreeMap<>();
+
     /** The payload that each session has written successfully, according to any correct replica. */
     final Map<Long, String> acknowledged = new TreeMap<>();
 
@@ -173,7 +176,12 @@ final class RepairCluster {
                                 ((Signed<?>) args[1]).statement().signer().index() == 0,
                                 "a correct replica is accused");
                     case "onFailure" ->
-                        require(args[1] instanceof OutOfMemoryError, args[0] + " fails with " + args[1]);
+                        require(
+                                args[1] instanceof OutOfMemoryError,
+                                args[0] + " fails with " + args[1] + " at "
+                                        + Stream.of(((Throwable) args[1]).getStackTrace())
+                                                .limit(4)
+                                                .toList());
                     default -> {}
                 }
             } catch (Violation violation) {
@@ -241,7 +249,10 @@ final class RepairCluster {
         outcomeCheck.onSent(replica, message);
         if (message instanceof Reply reply) {
             require(!hasDivergenceProof[replica], "replica " + replica + " replies after a proven divergence");
-            reply.items().forEach(item -> onReply(replica, item.leaf()));
+            for (Reply.Item item : reply.items()) {
+                onReply(replica, item.leaf());
+                item.result().ifPresent(result -> results.put(item.leaf().epoch(), result));
+            }
         } else if (message instanceof ReadReply read) {
             readReplies.add(read);
         } else if (message instanceof Refusal refusal) {
@@ -299,10 +310,10 @@ final class RepairCluster {
         return CharterCluster.signer(world.scheme(), name);
     }
 
-    /** Sends an operation in a separate session, and returns that session. It is sent again until it has a reply. */
-    long submit(int client, String keyName, Bytes operation) {
+    /** Sends one request in a separate session, and returns that session. It is sent again until it has a reply. */
+    long submit(int client, String keyName, Bytes... operations) {
         long session = nowMillis() << 20 | requests.size();
-        Request request = new Request(client, session, 1, 1, -1, List.of(operation));
+        Request request = new Request(client, session, 1, 1, -1, List.of(operations));
         requests.put(
                 session,
                 new Sealer(world.clusterId(), NodeId.client(client), signer(keyName))
@@ -324,6 +335,16 @@ final class RepairCluster {
     }
 
     long propose(Action action) {
+        return administer(proposal(action));
+    }
+
+    /** Sends the operations of an organization's operator, which will share a batch. */
+    long administer(AdminOperation... operations) {
+        Bytes[] encoded = Stream.of(operations).map(AdminOperation::encode).toArray(Bytes[]::new);
+        return submit(Administrators.FIRST_ID + 1, "b operator", encoded);
+    }
+
+    AdminOperation proposal(Action action) {
         Proposal proposal = new Proposal(
                 genesis.clusterId(),
                 genesis.charter().id(),
@@ -333,8 +354,7 @@ final class RepairCluster {
         List<Approval> approvals = Stream.of("b", "c", "d")
                 .map(name -> proposal.approve(signer(name)))
                 .toList();
-        Bytes operation = new AdminOperation.SubmitProposal(new Proposal.Approved(proposal, approvals)).encode();
-        return submit(Administrators.FIRST_ID + 1, "b operator", operation);
+        return new AdminOperation.SubmitProposal(new Proposal.Approved(proposal, approvals));
     }
 
     void enact(Action action) {

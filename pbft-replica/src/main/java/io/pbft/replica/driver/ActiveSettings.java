@@ -433,7 +433,8 @@ final class ActiveSettings {
                         + " is from version 1 to 2, and version " + confirmationVersion() + " is active");
             }
             if (!Feature.CONFIRMED_SERVICES.isActiveAt(levelBeforeBatch)) {
-                // The replicas have neither waited for a checkpoint before this batch nor chained it.
+                // The replicas have neither waited for a checkpoint before this batch nor chained it
+                // (rule: checkpoint before a jar change).
                 throw new IllegalStateException("feature level 7 was activated in the same batch. Repeat this change");
             }
             storedSettings = storedSettings.confirmingAll();

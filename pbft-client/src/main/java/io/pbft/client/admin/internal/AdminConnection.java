@@ -334,8 +334,7 @@ public class AdminConnection implements AutoCloseable {
         try {
             return submitServiceChange(ServiceChange.activeVersionQuery(service, validUntilMillis()));
         } catch (AdminException e) {
-            // Until the first activation, replicas reject this query as earlier releases do. The other names start at
-            // 1.
+            // Until the first activation, replicas reject this query as earlier releases do.
             if (FeatureLevel.isActivationName(service) && e.getCause() instanceof OperationFailedException) {
                 return service.equals(FeatureLevel.SERVICE) ? FeatureLevel.BASE : 1;
             }

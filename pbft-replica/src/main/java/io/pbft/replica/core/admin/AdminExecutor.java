@@ -98,11 +98,9 @@ final class AdminExecutor {
         if (forService == AdminResult.Verdict.DONE && activatesPruning(operation)) {
             renewals.activatePruning();
         } else if (forService == AdminResult.Verdict.DONE && hasExactVerdicts) {
-            // The application executes these operations if they are valid at the start of the batch, and they then do
-            // not
-            // arrive here. This operation became valid only through an earlier operation of its batch, such as the
-            // rotation of a
-            // key, so it has not run. Lower levels must still report it as done.
+            // The application executes such an operation if it is valid at the start of the batch. This one became
+            // valid only through an earlier operation of its batch, such as the rotation of a key, so it has not run
+            // (rule: done means executed). Lower levels must still report it as done.
             return result(AdminResult.Verdict.OUTDATED);
         }
         if (forService != null) {

@@ -141,7 +141,7 @@ public record StoredSettings(
         return own != null && own.confirmsOutcomes();
     }
 
-    /** Returns whether the cluster's setting or an active jar requires the confirmation of outcomes. */
+    /** Returns whether the cluster's setting (rule: the setting chains every batch) or an active jar requires confirmation. */
     public boolean confirmsOutcomes() {
         return confirmsAll || jars.stream().anyMatch(jar -> !jar.isRetired() && confirmsOutcomes(jar.service()));
     }
