@@ -120,7 +120,10 @@ final class LatestUpgrade {
         // A service that was never used reads as version 1, even if the cluster started with a later version.
         int active = Feature.ETCD_AND_GUESTS.isInitialIn(cluster.clusterId()) ? Math.max(stored, lowest) : stored;
         if (lowest <= active && active < latest) {
-            activation.activate(latest, true);
+            // A dry run of the confirmation would require the feature level, which an earlier change raises.
+            if (!service.equals(OutcomeConfirmation.SERVICE)) {
+                activation.activate(latest, true);
+            }
             risks.addAll(new DataRisks(session).ofActivation(service, latest));
             Action action = new Action.ActivateService(service, stored, latest);
             changes.add(new Change(service, active, latest, effect, action, () -> activation.activate(latest, false)));

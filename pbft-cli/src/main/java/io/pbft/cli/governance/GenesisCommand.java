@@ -129,7 +129,8 @@ public final class GenesisCommand extends CommandGroup {
             if (services.contains(BuiltInService.GUEST.serviceName())) {
                 throw CliException.usage(
                         "--services: a genesis cannot enable guests, because the organization that registers"
-                                + " client 0 would manage all of them. Propose 'pbft service enable guest' once that client exists");
+                                + " client 0 would manage all of them."
+                                + " Propose 'pbft service enable guest' once that client exists");
             }
             ReviewText review;
             ClusterConfig genesis;

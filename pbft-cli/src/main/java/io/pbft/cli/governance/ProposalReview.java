@@ -328,8 +328,7 @@ final class ProposalReview {
         WorkLimitOptions.noteOnActivation(activate.service(), activate.fromVersion(), activate.toVersion())
                 .ifPresent(text::note);
         if (activate.equals(OutcomeConfirmation.ACTIVATION)) {
-            text.note(
-                    "Replicas will confirm the outcome of every batch, which adds latency. This needs feature level 7.");
+            text.note("Replicas will confirm the outcome of every batch, which adds latency.");
         } else if (!activate.service().equals(FeatureLevel.SERVICE)) {
             text.note("Unless the service is built in, this proposal does not name its code. A pinned jar would.");
         } else if (activate.toVersion() > FeatureLevel.NEWEST) {

@@ -130,6 +130,11 @@ record Signable(
         if (genesis.era().predecessor().isEmpty()) {
             text.line("Run the services "
                     + ClusterIds.initialServices(genesis.clusterId()).toOption());
+            if (!Feature.CONFIRMED_SERVICES.isInitialIn(genesis.clusterId())) {
+                text.risk(
+                        "The cluster ID is that of release 0.9.0 or earlier, which enables etcd and ZooKeeper, and the"
+                                + " fingerprint does not cover that. Build the genesis with this release.");
+            }
         }
         for (JarVersion jar : genesis.era().genesisJars()) {
             text.line("Start with " + jar.describe());

@@ -169,8 +169,20 @@ class OfflineCommandsTest {
 
         assertThat(orgs.run("birch", "proposal show", genesis)).doesNotContain("pbft-layers");
         assertThat(orgs.run("birch", "proposal show", older)).contains("pbft-layers=2");
-        assertThat(orgs.run("archive", "genesis install", older, orgs.approve("genesis", older, FOUNDERS)))
-                .contains("Installed");
+        List<Path> accepted = new ArrayList<>();
+        for (String founder : FOUNDERS) {
+            accepted.add(orgs.mail(orgs.run(founder, "genesis approve --accept-risks", older)));
+        }
+        assertThat(orgs.run("archive", "genesis install", older, accepted)).contains("Installed");
+    }
+
+    @Test
+    void earlierGenerationIsARiskBecauseItEnablesServicesUnderTheSameFingerprint() throws Exception {
+        String id = cluster.clusterId().toHex();
+        String json = cluster.toJson().replace(id, id.substring(0, id.length() - 2) + "06");
+        Path older = orgs.mail(new TextBlock(TextBlock.Kind.GENESIS, Bytes.utf8(json)).format());
+
+        assertThat(orgs.fail("birch", "genesis approve", older)).contains("fingerprint does not", "--accept-risks");
     }
 
     @Test

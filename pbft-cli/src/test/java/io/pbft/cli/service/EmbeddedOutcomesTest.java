@@ -17,6 +17,7 @@ import io.pbft.protocol.service.Service;
 import io.pbft.replica.Operation;
 import io.pbft.replica.StateMachine;
 import io.pbft.replica.kv.KvStateMachine;
+import io.pbft.replica.server.ServerOptions;
 import io.pbft.replica.service.Bundles;
 import io.pbft.replica.service.Services;
 import java.io.IOException;
@@ -55,7 +56,7 @@ class EmbeddedOutcomesTest {
         ClusterFixture.lowerGeneration(dir, 6);
         start(id -> "earlier");
         call();
-        assertThat(CommandRun.of("upgrade", "activate", "--dir", dir, "--service", "pbft-outcomes=2")
+        assertThat(CommandRun.of("upgrade", "activate", "--dir", dir, "--service", "pbft-outcomes=2", "--dry-run")
                         .err())
                 .contains("lacks feature level 7");
 
@@ -78,6 +79,14 @@ class EmbeddedOutcomesTest {
         run("upgrade", "activate", "--dir", dir, "--service", "pbft-outcomes=2");
 
         assertResultSurvivesARestart();
+    }
+
+    @Test
+    void rejoinIsAllowedBecauseTheClusterMayConfirmOutcomesByNow() {
+        init("--services", "kv");
+        replicas.start(dir, 3, stamp("late"), ServerOptions.DEFAULT.withRejoin(true));
+
+        assertThat(replicas.status(3).state()).isEqualTo("REJOINING");
     }
 
     private void assertResultSurvivesARestart() {
@@ -126,8 +135,12 @@ class EmbeddedOutcomesTest {
     private void start(IntFunction<String> clock) {
         replicas.stopAll();
         for (int id = 0; id < 4; id++) {
-            replicas.start(dir, id, Services.of(new KvStateMachine()).with("stamp", new Stamp(clock.apply(id))));
+            replicas.start(dir, id, stamp(clock.apply(id)));
         }
+    }
+
+    private static StateMachine stamp(String clock) {
+        return Services.of(new KvStateMachine()).with("stamp", new Stamp(clock));
     }
 
     private PbftClient connect() {

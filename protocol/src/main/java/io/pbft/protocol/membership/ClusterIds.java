@@ -108,7 +108,7 @@ public final class ClusterIds {
                 && clusterId.toBytes().startsWith(genesis.toBytes().view(0, RANDOM_BYTES));
     }
 
-    /** Returns the services with which a cluster starts. The founders of an earlier generation could not exclude embedded ones. */
+    /** Returns the services with which a cluster starts. Earlier generations could not exclude embedded ones. */
     public static InitialServices initialServices(Digest clusterId) {
         boolean couldDeclare = Feature.CONFIRMED_SERVICES.isInitialIn(clusterId);
         InitialServices services;

@@ -69,14 +69,14 @@ public final class ServiceActivation {
                     failure + ", because version " + before + " is already active and versions can only increase");
         }
         requireInstalled(before, version, failure);
+        if (service.equals(OutcomeConfirmation.SERVICE)
+                && !Feature.CONFIRMED_SERVICES.isActiveAt(connection.readActiveVersion(FeatureLevel.SERVICE))) {
+            throw new AdminException(
+                    Reason.INVALID_REQUEST,
+                    failure + ", because the cluster lacks feature level 7. Run"
+                            + " 'pbft upgrade activate --service pbft-features=7' first");
+        }
         if (!dryRun) {
-            if (service.equals(OutcomeConfirmation.SERVICE)
-                    && !Feature.CONFIRMED_SERVICES.isActiveAt(connection.readActiveVersion(FeatureLevel.SERVICE))) {
-                throw new AdminException(
-                        Reason.INVALID_REQUEST,
-                        failure + ", because the cluster lacks feature level 7. Run"
-                                + " 'pbft upgrade activate --service pbft-features=7' first");
-            }
             connection.submitServiceChange(
                     new ServiceChange(service, before, version, AdminConnection.validUntilMillis()));
         }

@@ -38,25 +38,31 @@ public final class EmbeddedServices {
     }
 
     /**
-     * Refuses the first start of a founding replica if the founders have excluded its services. Any other start is allowed,
-     * because the cluster may confirm all outcomes by now, and the replica cannot know that before it has caught up. The same
-     * applies to a successor, whose setting is in its initial state.
+     * Refuses the first start of a founding replica if the founders have excluded its services. Any other start, including a
+     * rejoin, is allowed, because the cluster may confirm all outcomes by now, and the replica cannot know that before it has
+     * caught up. The same applies to a successor, whose setting is in its initial state.
      *
      * @throws ConfigException if the services would run without confirmed outcomes
      */
-    public static void requireAllowed(int id, ClusterConfig cluster, ReplicaFolder folder, StateMachine machine) {
+    public static void requireAllowed(
+            int id, ClusterConfig cluster, ReplicaFolder folder, StateMachine machine, boolean rejoins) {
         InitialServices declared = ClusterIds.initialServices(cluster.clusterId());
         boolean isFounder = cluster.era().number() == 0
                 && cluster.era().predecessor().isEmpty()
                 && cluster.replica(id).isPresent();
-        if (isFounder && !declared.embedded() && DirectoryMarkers.hasNeverStarted(folder) && existIn(machine)) {
+        if (isFounder
+                && !rejoins
+                && !declared.embedded()
+                && DirectoryMarkers.hasNeverStarted(folder)
+                && existIn(machine)) {
             throw new ConfigException(
                     folder.path().toString(),
                     "",
-                    "cannot start with an embedded service or an unpinned jar, because the cluster was created for built-in"
-                            + " services and pinned jars only, and would not confirm that service's outcomes. Use a pinned"
-                            + " jar, or create the cluster with --services "
-                            + declared.withEmbedded(true).toOption());
+                    "cannot start with an embedded service or an unpinned jar, because the cluster was created for"
+                            + " built-in services and pinned jars only, and would not confirm that service's outcomes."
+                            + " Use a pinned jar, or create the cluster with --services "
+                            + declared.withEmbedded(true).toOption()
+                            + ". If the cluster has already activated pbft-outcomes=2, start once with --rejoin");
         }
     }
 }

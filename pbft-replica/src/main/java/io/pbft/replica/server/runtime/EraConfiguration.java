@@ -15,7 +15,6 @@ import io.pbft.replica.core.Recovered;
 import io.pbft.replica.core.replicated.StoredSettings;
 import io.pbft.replica.server.ReplicaFolder;
 import io.pbft.replica.server.config.ClientEditGuard;
-import io.pbft.replica.server.config.EmbeddedServices;
 import io.pbft.replica.server.config.FormerMembers;
 import io.pbft.replica.server.config.JarServices;
 import io.pbft.replica.server.config.PeerConfigTracker;
@@ -47,7 +46,6 @@ final class EraConfiguration {
 
     /** @param followsEra whether this era follows an earlier one in the same process */
     EraConfiguration(int id, ClusterConfig cluster, ReplicaFolder directory, StateMachine machine, boolean followsEra) {
-        EmbeddedServices.requireAllowed(id, cluster, directory, machine);
         this.services = JarServices.of(machine);
         services.requireCompatibleWithLastStart(directory);
         this.id = id;

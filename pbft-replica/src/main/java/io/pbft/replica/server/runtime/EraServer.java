@@ -26,6 +26,7 @@ import io.pbft.replica.server.ReplicaStatus;
 import io.pbft.replica.server.ServerOptions;
 import io.pbft.replica.server.admin.AdminEndpoint;
 import io.pbft.replica.server.admin.RecentEvents;
+import io.pbft.replica.server.config.EmbeddedServices;
 import io.pbft.replica.server.config.JarServices;
 import io.pbft.replica.server.config.PeerConfigTracker;
 import io.pbft.replica.server.config.PeerJars;
@@ -92,6 +93,7 @@ public final class EraServer implements AutoCloseable {
             Ed25519 scheme = Ed25519.accelerated();
             MissedEraFinder missedEras = context.resources.add(new MissedEraFinder(
                     id, scheme.signer(privateKey).publicKey(), cluster, folder, context.connectedMembers, missed));
+            EmbeddedServices.requireAllowed(id, cluster, folder, stateMachine, options.rejoin());
             EraConfiguration configuration = new EraConfiguration(id, cluster, folder, stateMachine, before != null);
             PeerConfigTracker neighbours = configuration.peerConfigs();
             AtomicReference<Map<Integer, PublicKey>> served = new AtomicReference<>(Map.of());
