@@ -39,7 +39,7 @@ class DetectionTableTest {
             entry("lie-outcome", "--confirm-outcomes"),
             entry("lie-events", "--parameters eventBytesMax=65536"),
             entry("conflicting-view-change", "--stop 0@580 --restart 0@2000"),
-            entry("bad-new-view", "--stop 0@500 --restart 0@600"));
+            entry("bad-new-view", "--stop 0@580 --restart 0@2000"));
 
     private static final String REPLACED =
             "One view change replaces it, as after a short pause. It then votes correctly.";

@@ -85,9 +85,9 @@ class FeatureCampaignTest {
     }
 
     @Test
-    void aThirdOfTheSeedsConfirmOutcomes() {
+    void twoFifthsOfTheSeedsConfirmOutcomes() {
         assertThat(runsWith("--confirm-outcomes").count() / (double) seeds().count())
-                .isBetween(0.28, 0.39);
+                .isBetween(0.35, 0.46);
     }
 
     @Test

@@ -2,6 +2,7 @@ package io.pbft.simulator;
 
 import io.pbft.checkpoint.journal.JournalEntry;
 import io.pbft.crypto.Bytes;
+import io.pbft.crypto.Digest;
 import io.pbft.protocol.Outcome;
 import io.pbft.protocol.codec.Codec;
 import io.pbft.protocol.message.Message;
@@ -19,6 +20,7 @@ import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
+import java.util.function.Consumer;
 import java.util.function.IntPredicate;
 import java.util.function.Predicate;
 import java.util.stream.Stream;
@@ -34,6 +36,8 @@ final class OutcomeCheck {
     private final List<Predicate<Response>> permissions = new ArrayList<>();
     private final Set<List<Object>> journaledOutcomes = new HashSet<>();
     private final Set<List<Object>> executedBatches = new HashSet<>();
+    private final Map<Digest, Bytes> results = new HashMap<>();
+    private final Map<Digest, List<Consumer<Bytes>>> awaitingResult = new HashMap<>();
     private long certifiedSeq;
     private long stableSeq;
 
@@ -70,13 +74,7 @@ final class OutcomeCheck {
 
     void onSent(int replica, Message message) {
         if (message instanceof Reply reply) {
-            for (Reply.Item item : reply.items()) {
-                addResult(
-                        replica,
-                        item.leaf().seq(),
-                        "session " + item.leaf().epoch(),
-                        item.result().orElseThrow());
-            }
+            reply.items().forEach(item -> onReply(replica, item));
         } else if (message instanceof ReadReply read && read.outcome() == Outcome.EXECUTED) {
             String content = read.result().orElseThrow().toUtf8();
             responses.add(new Response(replica, read.seq(), "a read at " + read.seq(), content));
@@ -84,14 +82,34 @@ final class OutcomeCheck {
             events.content().stream()
                     .flatMap(content -> EventChain.decodeLinks(content).stream())
                     .flatMap(link -> link.events().stream())
-                    .forEach(event -> addResult(replica, event.place().seq(), "event " + event.place(), event.body()));
+                    .forEach(event -> addResult(
+                            replica,
+                            event.place().seq(),
+                            isProven(event.place().seq()),
+                            "event " + event.place(),
+                            event.body()));
         }
     }
 
-    private void addResult(int replica, long seq, String subject, Bytes result) {
+    /** A reply with only a digest acknowledges its result too, so it is checked as soon as any reply has that result. */
+    private void onReply(int replica, Reply.Item item) {
+        long seq = item.leaf().seq();
+        boolean wasProven = isProven(seq);
+        Digest digest = item.leaf().result();
+        item.result().ifPresent(result -> results.put(digest, result));
+        awaitingResult
+                .computeIfAbsent(digest, first -> new ArrayList<>())
+                .add(result -> addResult(
+                        replica, seq, wasProven, "session " + item.leaf().epoch(), result));
+        if (results.containsKey(digest)) {
+            awaitingResult.remove(digest).forEach(check -> check.accept(results.get(digest)));
+        }
+    }
+
+    private void addResult(int replica, long seq, boolean wasProven, String subject, Bytes result) {
         String content = result.toUtf8();
         if (content.contains(":" + RandomService.END_OF_HISTORY) || content.contains(RandomService.FAILURE)) {
-            require(isProven(seq), "replica " + replica + " reveals " + seq + " before any certificate is durable");
+            require(wasProven, "replica " + replica + " reveals " + seq + " before any certificate is durable");
             responses.add(new Response(replica, seq, subject, content));
         }
     }

@@ -78,9 +78,8 @@ final class ChangedConsortium implements AutoCloseable {
             descriptors.add(describe(org));
         }
         // Long timeouts prevent view changes on a loaded machine.
-        String build =
-                "genesis build --services kv,etcd,zookeeper --threshold 3 --parameter ledger=1 --parameter requestTimeoutMillis=10000"
-                        + " --parameter fairnessTimeoutMillis=20000 --service";
+        String build = "genesis build --services kv,etcd,zookeeper --threshold 3 --parameter ledger=1"
+                + " --parameter requestTimeoutMillis=10000" + " --parameter fairnessTimeoutMillis=20000 --service";
         Path genesis = Files.writeString(shared.resolve("genesis"), orgs.run("birch", build, jar, descriptors));
         approvedGenesis.add(genesis);
         for (String org : founders) {

@@ -130,7 +130,7 @@ class OrganizationsIT {
             // Long timeouts keep a loaded machine from replacing the primary that the story needs.
             String text = orgs.run(
                     org,
-                    "genesis build --threshold 3 --parameter requestTimeoutMillis=10000 --parameter"
+                    "genesis build --threshold 3 --services embedded --parameter requestTimeoutMillis=10000 --parameter"
                             + " fairnessTimeoutMillis=20000" + " --parameter disconnectedTimeoutMillis=10000",
                     descriptors);
             built.add(text);

@@ -12,6 +12,7 @@ import io.pbft.cli.Eventually;
 import io.pbft.cli.PbftProcess;
 import io.pbft.client.ClientConfig;
 import io.pbft.client.PbftClient;
+import io.pbft.protocol.membership.FeatureLevel;
 import io.pbft.support.text.Json;
 import java.io.IOException;
 import java.nio.file.FileSystem;
@@ -29,8 +30,8 @@ import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
 
 /**
- * Takes the clusters that {@link ReleasedInvoicesTest} and {@link ReleasedEscrowsTest} describe, and their jars, to feature level
- * 6. It then kills and restarts the replicas, the second time at the deadline of the recorded timers.
+ * Takes the clusters that {@link ReleasedInvoicesTest} and {@link ReleasedEscrowsTest} describe, and their jars, to the newest
+ * feature level. It then kills and restarts the replicas, the second time at the deadline of the recorded timers.
  */
 @Tag("long")
 @Timeout(600)
@@ -167,7 +168,7 @@ class ReleasedFeatureLevelIT {
         run("config", "--dir", root.resolve("acme"));
         JsonNode jarRules = Json.parse(Files.readString(root.resolve("acme/last-config.json")))
                 .path("jarRules");
-        assertThat(jarRules.findValuesAsText("level")).containsOnly("6");
+        assertThat(jarRules.findValuesAsText("level")).containsOnly(Integer.toString(FeatureLevel.NEWEST));
         kill();
         String jars = "--service=" + root.resolve("jars");
         String replay = runAfter(STAMP, "ledger", "replay", ledger, genesis, jars, "--work-dir", root, "--json");

@@ -91,18 +91,7 @@ class JarLifecycleTest {
 
         assertProposalNotesNativeCode(a);
 
-        assertThat(CommandRun.of(
-                                "service",
-                                "activate",
-                                "--dir",
-                                a,
-                                second,
-                                "--no-confirm-outcomes",
-                                "--accept-risks",
-                                "--propose",
-                                temp.resolve("refused"))
-                        .err())
-                .contains("feature level 7", "Omit the option");
+        assertOptOutIsRefused(a, second);
         Path proposal = propose("service", "activate", second, "--accept-risks", "--min-steps=65536");
         assertThat(run("proposal", "show", "--dir", temp.resolve("b"), proposal))
                 .contains("version 2 of the service echo", TestJars.sha256(second), TestJars.sha256(first));
@@ -331,6 +320,13 @@ class JarLifecycleTest {
                 .contains("replica 3 lacks or cannot start the active jar");
         TestJars.pinned(jars(3), 1, "one");
         awaitCaughtUp(3);
+    }
+
+    private void assertOptOutIsRefused(Path dir, Path jar) {
+        String proposal = "--propose=" + temp.resolve("refused");
+        CommandRun refused = CommandRun.of(
+                "service", "activate", "--dir", dir, jar, "--no-confirm-outcomes", "--accept-risks", proposal);
+        assertThat(refused.err()).contains("feature level 7", "Omit the option");
     }
 
     private void assertReviewWarnsOfAnOmittedPrice(Path dir) throws IOException {
