@@ -7,6 +7,7 @@ import io.pbft.benchmarks.compare.LoadCommand;
 import io.pbft.benchmarks.compare.Subprocess;
 import io.pbft.benchmarks.compare.TablesCommand;
 import io.pbft.benchmarks.fairness.FairnessCommand;
+import io.pbft.benchmarks.features.FeaturesCommand;
 import io.pbft.benchmarks.pair.PairCommand;
 import io.pbft.benchmarks.registry.RegistryCommand;
 import io.pbft.benchmarks.steps.StepsCommand;
@@ -25,6 +26,7 @@ import picocli.CommandLine.Command;
             StepsCommand.class,
             FairnessCommand.class,
             TablesCommand.class,
+            FeaturesCommand.class,
             LedgerAuditCommand.class,
             LedgerCostCommand.class,
             LoadCommand.class

@@ -8,6 +8,7 @@ import io.pbft.protocol.service.Query;
 import io.pbft.replica.service.TypedService;
 import io.pbft.replica.table.Index;
 import io.pbft.replica.table.Table;
+import java.util.List;
 import java.util.function.BiFunction;
 import java.util.function.ObjLongConsumer;
 import java.util.stream.LongStream;
@@ -15,6 +16,8 @@ import java.util.stream.Stream;
 
 /** The four versions of the service that {@link TablesCommand} activates. */
 public final class AccountVersions {
+    static final List<Class<? extends Version>> ALL = List.of(V1.class, V2.class, V3.class, V4.class);
+
     private AccountVersions() {}
 
     public record Put(long from, int count) implements Command<Long> {}

@@ -1,5 +1,6 @@
 package io.pbft.benchmarks.compare;
 
+import io.pbft.benchmarks.ServiceJar;
 import io.pbft.benchmarks.compare.AccountVersions.Balance;
 import io.pbft.benchmarks.compare.AccountVersions.Put;
 import io.pbft.benchmarks.compare.AccountVersions.Total;
@@ -9,11 +10,8 @@ import io.pbft.client.ClientConfig;
 import io.pbft.client.OperationFailedException;
 import io.pbft.client.PbftClient;
 import io.pbft.client.service.TypedClient;
-import io.pbft.crypto.Bytes;
 import io.pbft.replica.server.ReplicaStatus;
-import io.pbft.replica.service.ServiceProvider;
 import java.io.IOException;
-import java.io.InputStream;
 import java.io.PrintWriter;
 import java.io.StringWriter;
 import java.nio.file.Files;
@@ -32,8 +30,6 @@ import java.util.concurrent.ThreadLocalRandom;
 import java.util.concurrent.TimeUnit;
 import java.util.stream.IntStream;
 import java.util.stream.LongStream;
-import java.util.zip.ZipEntry;
-import java.util.zip.ZipOutputStream;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
 
@@ -70,7 +66,7 @@ public final class TablesCommand implements Callable<Integer> {
     private Verdict measure() throws IOException, InterruptedException {
         Path jars = Files.createDirectory(directory.resolve("jars"));
         for (int version = 1; version <= 4; version++) {
-            writeJar(version);
+            ServiceJar.write(jar(version), "accounts", version, AccountVersions.ALL.get(version - 1));
         }
         Path cluster = directory.resolve("cluster");
         try (PbftService replicas = PbftService.start(cluster, 2, List.of("--service=" + jars), "--ledger");
@@ -225,23 +221,5 @@ public final class TablesCommand implements Callable<Integer> {
 
     private Path jar(int version) {
         return directory.resolve("jars/accounts-" + version + ".jar");
-    }
-
-    private void writeJar(int version) throws IOException {
-        try (ZipOutputStream jar = new ZipOutputStream(Files.newOutputStream(jar(version)))) {
-            jar.putNextEntry(new ZipEntry("META-INF/MANIFEST.MF"));
-            jar.write(Bytes.utf8("Pbft-Service: accounts\nPbft-Service-Version: " + version + "\n")
-                    .toByteArray());
-            jar.putNextEntry(new ZipEntry("META-INF/services/" + ServiceProvider.class.getName()));
-            jar.write(
-                    Bytes.utf8(AccountVersions.class.getName() + "$V" + version).toByteArray());
-            for (Class<?> type : AccountVersions.class.getNestMembers()) {
-                String name = type.getName().replace('.', '/') + ".class";
-                jar.putNextEntry(new ZipEntry(name));
-                try (InputStream code = type.getResourceAsStream("/" + name)) {
-                    code.transferTo(jar);
-                }
-            }
-        }
     }
 }

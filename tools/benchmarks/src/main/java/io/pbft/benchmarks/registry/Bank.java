@@ -1,18 +1,14 @@
 package io.pbft.benchmarks.registry;
 
+import io.pbft.benchmarks.ServiceJar;
 import io.pbft.benchmarks.registry.PlainBank.Open;
 import io.pbft.benchmarks.registry.PlainBank.Transfer;
 import io.pbft.replica.service.ServiceProvider;
 import java.io.IOException;
-import java.io.InputStream;
-import java.nio.charset.StandardCharsets;
-import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.random.RandomGenerator;
 import java.util.stream.IntStream;
-import java.util.zip.ZipEntry;
-import java.util.zip.ZipOutputStream;
 
 /** The jars and the workload of the two banks. Their operations have the same JSON, so one workload serves both. */
 enum Bank {
@@ -43,20 +39,6 @@ enum Bank {
     }
 
     Path writeJar(Path directory) throws IOException {
-        Path file = directory.resolve("bank.jar");
-        try (ZipOutputStream jar = new ZipOutputStream(Files.newOutputStream(file))) {
-            jar.putNextEntry(new ZipEntry("META-INF/MANIFEST.MF"));
-            jar.write(("Pbft-Service: " + SERVICE + "\nPbft-Service-Version: 1\n").getBytes(StandardCharsets.UTF_8));
-            jar.putNextEntry(new ZipEntry("META-INF/services/" + ServiceProvider.class.getName()));
-            jar.write(provider.getName().getBytes(StandardCharsets.UTF_8));
-            for (Class<?> type : provider.getNestMembers()) {
-                String name = type.getName().replace('.', '/') + ".class";
-                jar.putNextEntry(new ZipEntry(name));
-                try (InputStream code = type.getResourceAsStream("/" + name)) {
-                    code.transferTo(jar);
-                }
-            }
-        }
-        return file;
+        return ServiceJar.write(directory.resolve("bank.jar"), SERVICE, 1, provider);
     }
 }

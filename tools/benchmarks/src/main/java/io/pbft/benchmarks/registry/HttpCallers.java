@@ -20,7 +20,7 @@ import java.util.concurrent.atomic.AtomicLong;
  * Sends small keyed requests to the gateway, on one connection per caller. A single thread reads all responses, because
  * the load shares its CPUs with the servers. That thread and the connections end with the JVM.
  */
-final class HttpCallers {
+public final class HttpCallers {
     /** A connection is replaced well before the gateway would close it. */
     private static final long IDLE_NANOS_MAX = TimeUnit.SECONDS.toNanos(20);
 
@@ -38,7 +38,7 @@ final class HttpCallers {
         this.token = token;
     }
 
-    static HttpCallers start(int port, String token) throws IOException {
+    public static HttpCallers start(int port, String token) throws IOException {
         HttpCallers callers = new HttpCallers(port, token);
         Thread thread = new Thread(callers::readResponses, "http-callers");
         thread.setDaemon(true);
@@ -47,7 +47,7 @@ final class HttpCallers {
     }
 
     /** Returns a future that fails unless the status is 200. The caller's previous request must have completed. */
-    CompletableFuture<Void> post(int caller, String path, String type, Bytes body) {
+    public CompletableFuture<Void> post(int caller, String path, String type, Bytes body) {
         String head = "POST " + path + " HTTP/1.1\r\nHost: localhost\r\nAuthorization: Bearer " + token
                 + "\r\nContent-Type: " + type + "\r\nContent-Length: " + body.size() + "\r\nIdempotency-Key: benchmark-"
                 + keys.incrementAndGet() + "\r\n\r\n";

@@ -8,6 +8,7 @@ import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
@@ -16,8 +17,8 @@ import java.util.stream.Stream;
  * The tutorial's cluster, with a charter, a ledger and a pinned jar. Acme owns client 0 and the gateway's client 1.
  * The processes end with this JVM. In a command, {@code @} stands for the directory.
  */
-record RegistryCluster(Path launcher, Path directory, int gatewayPort) {
-    private static final List<String> FOUNDERS = List.of("acme", "birch", "cedar", "delta");
+public record RegistryCluster(Path launcher, Path directory, int gatewayPort) {
+    public static final List<String> FOUNDERS = List.of("acme", "birch", "cedar", "delta");
 
     void start() throws IOException, InterruptedException {
         Path build = launcher.resolveSibling("examples/registry/build");
@@ -28,19 +29,20 @@ record RegistryCluster(Path launcher, Path directory, int gatewayPort) {
                 != 0) {
             throw new IOException(build + " failed, see above");
         }
-        found("@registry.jar", launcher);
-        addClient("client-0", "assets#");
-        addClient("client-1", "assets#");
+        found("--service @registry.jar", "@registry.jar", launcher);
+        addClient("client-0", "--prefix assets# --quota 1GiB");
+        addClient("client-1", "--prefix assets# --quota 1GiB");
         serve(launcher, "gateway", "gateway --dir @client-1 --listen 127.0.0.1:" + gatewayPort, "listens on");
     }
 
     /** Starts a bank without a gateway. Replicas 1 and 3 use the given launcher, so every quorum includes both builds. */
     void start(Bank bank, Path oddLauncher) throws IOException, InterruptedException {
-        found("@" + bank.writeJar(directory).getFileName(), oddLauncher);
-        addClient("client-0", "accounts#");
+        String jar = "@" + bank.writeJar(directory).getFileName();
+        found("--service " + jar, jar, oddLauncher);
+        addClient("client-0", "--prefix accounts# --quota 1GiB");
     }
 
-    String gatewayToken() throws IOException {
+    public String gatewayToken() throws IOException {
         return Files.readString(directory.resolve("client-1/client-1/gateway/token"))
                 .strip();
     }
@@ -50,42 +52,51 @@ record RegistryCluster(Path launcher, Path directory, int gatewayPort) {
         return run("status --dir @client-0");
     }
 
-    private void found(String jar, Path oddLauncher) throws IOException, InterruptedException {
+    /** Returns the replicas, which find their code in {@code jars}. */
+    public List<Subprocess> found(String genesisOptions, String jars, Path oddLauncher)
+            throws IOException, InterruptedException {
         for (String org : FOUNDERS) {
             int port = Ports.reserveConsecutive(1).get(0);
             save(org + ".org", "org create --dir @" + org + " --name " + org + " --replica 127.0.0.1:" + port);
         }
-        save("genesis", "genesis build --threshold 3 --parameter ledger=1 --service " + jar + files(".org"));
+        save("genesis", "genesis build --threshold 3 --parameter ledger=1 " + genesisOptions + files(".org"));
         String genesis = approve("genesis", "genesis");
+        List<Subprocess> replicas = new ArrayList<>();
         for (String org : FOUNDERS) {
             run("genesis install --dir @" + org + genesis);
             int id = FOUNDERS.indexOf(org);
-            String replica = "replica --dir @" + org + " --id " + id + " --service " + jar;
-            serve(id % 2 == 0 ? launcher : oddLauncher, org, replica, " serves");
+            String replica = "replica --dir @" + org + " --id " + id + " --service " + jars;
+            replicas.add(serve(id % 2 == 0 ? launcher : oddLauncher, org, replica, " serves"));
         }
+        return replicas;
     }
 
-    private void addClient(String client, String prefix) throws IOException {
+    public void addClient(String client, String permissions) throws IOException {
         run("genesis install --dir @" + client + " @genesis" + files(".genesis"));
         save("key", "key generate --dir @" + client);
-        run("client add --dir @acme --public-key @key --prefix " + prefix + " --quota 1GiB --propose @add-" + client);
-        run("proposal submit --dir @acme" + approve("proposal", "add-" + client));
+        run(propose("client add --public-key @key " + permissions, "add-" + client));
         run("key install --dir @" + client + " " + client);
+    }
+
+    /** Lets all founders approve a change, and returns the command that submits it. */
+    public String propose(String change, String file) throws IOException {
+        run(change + " --accept-risks --dir @acme --propose @" + file);
+        return "proposal submit --accept-risks --dir @acme" + approve("proposal", file);
     }
 
     /** Returns the arguments that name the file and its approvals. */
     private String approve(String kind, String file) throws IOException {
         for (String org : FOUNDERS) {
-            save(org + "." + file, kind + " approve --dir @" + org + " @" + file);
+            save(org + "." + file, kind + " approve --accept-risks --dir @" + org + " @" + file);
         }
         return " @" + file + files("." + file);
     }
 
-    private static String files(String suffix) {
+    public static String files(String suffix) {
         return FOUNDERS.stream().map(org -> " @" + org + suffix).collect(Collectors.joining());
     }
 
-    private void save(String file, String command) throws IOException {
+    public void save(String file, String command) throws IOException {
         Files.writeString(directory.resolve(file), run(command));
     }
 
@@ -101,7 +112,8 @@ record RegistryCluster(Path launcher, Path directory, int gatewayPort) {
         return out;
     }
 
-    private void serve(Path program, String name, String command, String ready)
+    /** Starts a server, and waits until its log contains {@code ready}. */
+    public Subprocess serve(Path program, String name, String command, String ready)
             throws IOException, InterruptedException {
         Path log = directory.resolve(name + ".log");
         Subprocess server = Subprocess.startLogged(commandLine(program, command), log);
@@ -109,9 +121,10 @@ record RegistryCluster(Path launcher, Path directory, int gatewayPort) {
             server.checkAlive();
             return Files.readString(log).contains(ready);
         });
+        return server;
     }
 
-    private List<String> commandLine(Path program, String command) {
+    public List<String> commandLine(Path program, String command) {
         Stream<String> words = Stream.of(command.split(" ")).map(word -> word.replace("@", directory + "/"));
         return Stream.concat(Stream.of(program.toString()), words).toList();
     }
