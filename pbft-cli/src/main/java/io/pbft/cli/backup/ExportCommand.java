@@ -31,6 +31,7 @@ import io.pbft.support.cluster.KnownEras;
 import io.pbft.support.text.ArgumentBytes;
 import io.pbft.support.text.Json;
 import io.pbft.support.text.Phrases;
+import io.pbft.support.text.ProgressReporter;
 import java.io.BufferedInputStream;
 import java.io.BufferedWriter;
 import java.io.DataInputStream;
@@ -43,6 +44,7 @@ import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.util.Iterator;
 import java.util.List;
 import java.util.Optional;
 import java.util.OptionalInt;
@@ -225,7 +227,16 @@ public final class ExportCommand implements Callable<Integer> {
                 throw CliException.unreachable("cannot export the table, because replica " + source.replica()
                         + " is stopped or may lack acknowledged writes. Run 'pbft doctor', or use --backup");
             }
-            state.entries().forEachRemaining(sink);
+            ProgressReporter progress = new ProgressReporter(
+                    spec.commandLine().getErr(), "read", source.header().entryCount());
+            long count = 0;
+            long bytes = 0;
+            for (Iterator<StateEntry> entries = state.entries(); entries.hasNext(); ) {
+                StateEntry entry = entries.next();
+                sink.accept(entry);
+                bytes += entry.key().size() + entry.value().size();
+                progress.onProgress(++count, bytes);
+            }
             return source.header().checkpoint().seq();
         }
     }
@@ -288,6 +299,8 @@ public final class ExportCommand implements Callable<Integer> {
     private void exportFromCluster(ClientConfig config, Bytes beginning, PrintWriter out) {
         try (PbftClient client = PbftClient.connect(config)) {
             Optional<Bytes> after = Optional.empty();
+            ProgressReporter progress = new ProgressReporter(spec.commandLine().getErr(), "exported", 0);
+            long bytes = 0;
             boolean more = true;
             while (more) {
                 KvOperation page = new KvOperation.Scan(beginning, after, KvOperation.SCAN_ENTRIES_MAX);
@@ -297,7 +310,11 @@ public final class ExportCommand implements Callable<Integer> {
                     throw KvCommand.unexpectedResultError(result);
                 }
                 List<KvResult.Entry> entries = found.entries();
-                entries.forEach(entry -> print(out, entry.key(), entry.value()));
+                for (KvResult.Entry entry : entries) {
+                    print(out, entry.key(), entry.value());
+                    bytes += entry.key().size() + entry.value().size();
+                }
+                progress.report(printedCount, 0, bytes);
                 more = found.more() && !entries.isEmpty();
                 if (more) {
                     after = Optional.of(entries.get(entries.size() - 1).key());
