@@ -2,6 +2,7 @@ package io.pbft.checkpoint.durable;
 
 import io.pbft.checkpoint.io.IoErrors;
 import io.pbft.checkpoint.io.UninterruptibleFile;
+import io.pbft.protocol.Limits;
 import java.io.File;
 import java.io.IOException;
 import java.nio.ByteBuffer;
@@ -26,6 +27,15 @@ final class DiskSpaceReserve {
     private static final long FILE_BYTES_MAX = 256L << 20;
     private static final int CHUNK_BYTES = 1 << 20;
 
+    /**
+     * The space that a replica needs before it can order a deletion, however small its state is. The view change after a restart
+     * journals the whole log again, and the next checkpoint stores the log's values with their events.
+     */
+    private static final long RESTART_BYTES = 3 * Limits.LOG_BYTES_MAX + (8 << 20);
+
+    /** With more free space, several checkpoints remain in which to reserve {@link #RESTART_BYTES}. */
+    private static final long SCARCE_BYTES = 1L << 30;
+
     private final Path directory;
     private final File firstFile;
     private final File secondFile;
@@ -47,7 +57,7 @@ final class DiskSpaceReserve {
 
     /** Grows each file by about {@code bytesMax} at most, provided that more than the whole reserve remains free. */
     void grow(long stateBytes, long bytesMax) {
-        long full = Math.min(FILE_BYTES_MAX, stateBytes / STATE_SIZE_DIVISOR);
+        long full = fullFileBytes(stateBytes);
         for (File file : List.of(secondFile, firstFile)) {
             long size = file.length();
             long end = Math.min(full, size + Math.max(CHUNK_BYTES, bytesMax));
@@ -55,6 +65,24 @@ final class DiskSpaceReserve {
                 fillWithRandomBytes(file, size, end);
             }
         }
+    }
+
+    /**
+     * Grows the second file to {@link #RESTART_BYTES} if space is becoming scarce. The space that must remain free exceeds the
+     * first file, so this does not take back a reserve that was just released.
+     */
+    void growForRestart(long stateBytes, long journalHeadroomBytes) {
+        long size = secondFile.length();
+        long free = diskFreeBytes();
+        if (size < RESTART_BYTES
+                && free < SCARCE_BYTES
+                && free - (RESTART_BYTES - size) > Math.max(journalHeadroomBytes, 3 * fullFileBytes(stateBytes))) {
+            fillWithRandomBytes(secondFile, size, RESTART_BYTES);
+        }
+    }
+
+    private static long fullFileBytes(long stateBytes) {
+        return Math.min(FILE_BYTES_MAX, stateBytes / STATE_SIZE_DIVISOR);
     }
 
     private static void fillWithRandomBytes(File file, long from, long end) {

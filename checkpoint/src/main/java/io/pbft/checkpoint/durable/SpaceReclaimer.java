@@ -201,6 +201,7 @@ final class SpaceReclaimer {
      *     the stable one
      */
     <T> T withSpace(long firstRetained, long bytes, BooleanSupplier isUrgent, Supplier<T> write) {
+        reserve.growForRestart(env.fileBytes(), JOURNAL_HEADROOM_BYTES);
         for (boolean isFirst = true; ; isFirst = false) {
             try {
                 if (isFirst) {

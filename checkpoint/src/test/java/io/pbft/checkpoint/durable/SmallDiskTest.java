@@ -89,6 +89,26 @@ class SmallDiskTest extends FullDiskFixture {
     }
 
     @Test
+    void smallStateReservesSpaceForARestartOnceSpaceIsScarce() throws Exception {
+        Path second = disk.resolve("state/reserve-2");
+        assertThat(run("mount", "-o", "remount,size=2g", disk.toString())).isTrue();
+        add(3_000);
+        assertThat(second).doesNotExist();
+
+        assertThat(run("mount", "-o", "remount,size=170m", disk.toString())).isTrue();
+        add(3_000);
+        assertThat(second).hasSize(128 << 20);
+
+        fillDisk();
+        Files.delete(second);
+        restart();
+        add(3_000);
+        assertThat(disk.toFile().getUsableSpace())
+                .as("the released space stays free")
+                .isGreaterThan(120 << 20);
+    }
+
+    @Test
     void compactionWithoutSpaceLeavesTheStateUnchanged() throws IOException {
         while (store.fileBytes() < DISK_BYTES / 2) {
             add(250_000);

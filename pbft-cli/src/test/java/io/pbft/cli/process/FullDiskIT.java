@@ -9,6 +9,7 @@ import io.pbft.cli.cluster.ClusterDirectory;
 import io.pbft.client.PbftClient;
 import io.pbft.client.kv.KvClient;
 import io.pbft.crypto.Bytes;
+import io.pbft.protocol.kv.KvOperation;
 import io.pbft.replica.testing.FailingDisk;
 import io.pbft.support.Exit;
 import java.io.IOException;
@@ -20,7 +21,10 @@ import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.Deque;
 import java.util.List;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.Semaphore;
 import java.util.concurrent.TimeUnit;
+import java.util.stream.IntStream;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Assumptions;
@@ -164,7 +168,7 @@ class FullDiskIT {
         assertThat(full.err()).contains("No space left on device", "replica-3").doesNotContain("defect");
 
         Files.delete(filler);
-        remount(folder, "size=200m,ro");
+        remount(folder, "size=400m,ro");
         assertThat(cluster.refused(ID).err())
                 .contains(folder.toString(), "Read-only file system", "the directory is writable")
                 .doesNotContain("defect");
@@ -176,11 +180,11 @@ class FullDiskIT {
     /** Returns the arguments of mount for a new file system. */
     private String[] newFileSystem(String type) throws Exception {
         if (type.equals("tmpfs")) {
-            return new String[] {"-t", "tmpfs", "-o", "size=200m", "tmpfs"};
+            return new String[] {"-t", "tmpfs", "-o", "size=300m", "tmpfs"};
         }
         String image = Files.createTempFile(temp, type, "").toString();
         Assumptions.assumeTrue(
-                run(List.of("sh", "-c", "truncate -s 300m \"$1\" && mkfs.$0 -q \"$1\"", type, image)),
+                run(List.of("sh", "-c", "truncate -s 400m \"$1\" && mkfs.$0 -q \"$1\"", type, image)),
                 "there is no mkfs." + type);
         return new String[] {"-o", "loop", image};
     }
@@ -237,6 +241,57 @@ class FullDiskIT {
         for (int i = 0; i < VALUES; i++) {
             service.increment(Bytes.utf8("counter"), 1);
         }
+        returnSpace(4);
+    }
+
+    /** Follows "Recover from a full disk" with the default parameters, after a client has filled the log and all disks. */
+    @Test
+    void clusterRecoversAsTheGuideDescribesAfterAClientHasFilledItsDisks() throws Exception {
+        client.close();
+        cluster = new ReplicaProcesses(temp.resolve("defaults"), config -> config);
+        for (int id = 0; id <= ID; id++) {
+            mountUnderReplica(id, "-t", "tmpfs", "-o", "size=240m", "tmpfs");
+        }
+        cluster.start(0, 1, 2, ID);
+        Bytes value = Bytes.utf8("v".repeat(10_000));
+        int keys = 0;
+        try (PbftClient writer = cluster.client(1)) {
+            Semaphore inFlight = new Semaphore(500);
+            while (IntStream.rangeClosed(0, ID)
+                            .filter(id -> cluster.process(id).handle().isAlive())
+                            .count()
+                    > 2) {
+                if (inFlight.tryAcquire(100, TimeUnit.MILLISECONDS)) {
+                    var unused = writer.submit(new KvOperation.Put(Bytes.utf8("k" + keys++), value).encode())
+                            .thenRun(inFlight::release);
+                }
+            }
+            assertThat(cluster.said()).contains("its disk is full");
+            cluster.kill(0, 1, 2, ID);
+        }
+
+        for (int id = 0; id <= ID; id++) {
+            Files.delete(cluster.clusterDirectory(id).resolve("state/reserve-2"));
+        }
+        cluster.start(0, 1, 2, ID);
+        client = cluster.client(0);
+        service = new KvClient(client);
+        for (int first = 1; first < keys; first += 2_000) {
+            IntStream.range(first, Math.min(keys, first + 2_000))
+                    .mapToObj(key -> client.submit(new KvOperation.Delete(Bytes.utf8("k" + key)).encode()))
+                    .toList()
+                    .forEach(CompletableFuture::join);
+        }
+        // The state still contains the events of the large values.
+        returnSpace(2);
+        assertThat(service.get(Bytes.utf8("k0"))).contains(value);
+    }
+
+    /** Waits for three checkpoints, and compacts one replica. */
+    private void returnSpace(int shrinkFactor) throws Exception {
+        for (int i = 0; i < 4 * cluster.config.parameters().checkpointInterval(); i++) {
+            service.increment(Bytes.utf8("counter"), 1);
+        }
         for (int id = 1; id <= ID; id++) {
             cluster.awaitCaughtUp(id, 0);
         }
@@ -244,9 +299,9 @@ class FullDiskIT {
         cluster.stop(ID);
         Path state = cluster.clusterDirectory(ID).resolve("state/data.mdb");
         long before = Files.size(state);
-        CommandRun compact = CommandRun.of("compact", "--dir", temp.resolve("cluster"), "--id", ID);
+        CommandRun compact = CommandRun.of("compact", "--dir", cluster.dir, "--id", ID);
         assertThat(compact.exit()).as(compact.err()).isZero();
-        assertThat(Files.size(state)).isLessThan(before / 4);
+        assertThat(Files.size(state)).isLessThan(before / shrinkFactor);
         assertWorksAgain();
     }
 
