@@ -52,6 +52,7 @@ final class FeatureRun implements AutoCloseable {
     private static final double SILENT_SECONDS_MAX = 10;
 
     private static final String BACKUP = "backup --dir @acme @backup";
+    private static final String GENESIS = "@acme/replica-0/cluster.first.json";
 
     private final Path directory;
     private final int rows;
@@ -120,7 +121,7 @@ final class FeatureRun implements AutoCloseable {
                         "service try @jars/2.jar --service @jars/1.jar --backup " + backup(),
                         "out");
             case AUDIT -> {
-                String ledger = " @acme/replica-0/ledger --genesis @genesis";
+                String ledger = " @acme/replica-0/ledger --genesis " + GENESIS;
                 time("`ledger verify`", "ledger verify" + ledger, "out");
                 time("`ledger replay`", "ledger replay --service @jars" + ledger, "out");
             }
@@ -150,7 +151,7 @@ final class FeatureRun implements AutoCloseable {
                     org + ".new",
                     "org create --dir @new-" + org + " --name " + org + " --replica 127.0.0.1:" + freePort());
         }
-        String source = " --backup " + backup() + " --predecessor-genesis @genesis";
+        String source = " --backup " + backup() + " --predecessor-genesis " + GENESIS;
         time(
                 "Successor: `genesis build`",
                 "genesis build --threshold 3" + source + RegistryCluster.files(".new"),
