@@ -17,7 +17,7 @@ import org.slf4j.LoggerFactory;
  * Ensures that only one process uses a directory at a time. The operating system releases the lock when the process
  * exits, even after a crash. Thread-safe.
  *
- * <p>A process that uses the directory locks both of the first two bytes of the lock file, and an inspection locks only
+ * <p>A process that uses the directory locks both of the first two bytes of the lock file, and a command locks only
  * the second. A starting replica can therefore fail if a second replica is running, but wait for {@code pbft doctor}.
  */
 public final class DirectoryLock implements AutoCloseable {
@@ -50,6 +50,11 @@ public final class DirectoryLock implements AutoCloseable {
         return acquire(directory, description, true);
     }
 
+    /** Works like {@link #acquire}, for a command that ends by itself. It never waits, and a starting replica waits for it. */
+    public static DirectoryLock acquireForCommand(Path directory, String description) {
+        return acquire(directory, description, false);
+    }
+
     private static DirectoryLock acquire(Path directory, String description, boolean asOwner) {
         String place = description + " " + directory.toAbsolutePath();
         createWritableDirectory(directory, place);
@@ -67,7 +72,7 @@ public final class DirectoryLock implements AutoCloseable {
                 throw inUseFailure(place);
             }
             if (asOwner && channel.tryLock(ACCESS_BYTE, 1, false) == null) {
-                LOG.warn("Waiting until pbft doctor or pbft inspect has finished checking {}", place);
+                LOG.warn("Waiting until a command such as pbft doctor or pbft backup releases {}", place);
                 channel.lock(ACCESS_BYTE, 1, false);
             }
             DirectoryLock lock = new DirectoryLock(channel, held);
@@ -102,7 +107,7 @@ public final class DirectoryLock implements AutoCloseable {
      */
     public static InspectionLock acquireForInspection(Path directory, String description) {
         return new InspectionLock(
-                Files.isWritable(directory.resolve(FILE_NAME)) ? acquire(directory, description, false) : null);
+                Files.isWritable(directory.resolve(FILE_NAME)) ? acquireForCommand(directory, description) : null);
     }
 
     /** Works like {@link #acquireForInspection}, but waits for the inspections of other processes. */

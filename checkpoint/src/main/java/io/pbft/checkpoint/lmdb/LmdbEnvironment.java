@@ -125,7 +125,7 @@ public final class LmdbEnvironment implements AutoCloseable {
      */
     public static LmdbEnvironment openStopped(Path dir, String label, int databases, LmdbFileCheck.RecordCheck values) {
         DirectoryLock lock =
-                Files.exists(dir.resolve(DirectoryLock.FILE_NAME)) ? DirectoryLock.acquire(dir, label) : null;
+                Files.exists(dir.resolve(DirectoryLock.FILE_NAME)) ? DirectoryLock.acquireForCommand(dir, label) : null;
         LmdbEnvironment opened = null;
         try {
             checkPages(dir, label, values);

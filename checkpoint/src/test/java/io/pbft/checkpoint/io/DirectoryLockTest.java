@@ -6,16 +6,21 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import io.pbft.checkpoint.ChildProcess;
 import io.pbft.checkpoint.StorageFailure;
 import io.pbft.checkpoint.durable.LmdbStateStore;
+import io.pbft.checkpoint.durable.StateSnapshot;
+import io.pbft.crypto.Digest;
 import java.io.IOException;
 import java.nio.channels.FileChannel;
 import java.nio.file.Path;
 import java.nio.file.StandardOpenOption;
 import java.util.Arrays;
+import java.util.Map;
+import java.util.concurrent.BlockingQueue;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.FutureTask;
+import java.util.concurrent.LinkedBlockingQueue;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Tag;
-import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -36,19 +41,32 @@ class DirectoryLockTest {
 
         public static void main(String[] args) throws Exception {
             try (AutoCloseable lock = lock(args[0], Path.of(args[1]))) {
-                ChildProcess.reports().println(lock);
+                ChildProcess.reports().println("Locked: " + lock);
                 System.in.readAllBytes();
             }
         }
 
-        private static AutoCloseable lock(String role, Path directory) throws IOException {
+        private static AutoCloseable lock(String role, Path directory) throws Exception {
             return switch (role) {
                 case "inspection" -> DirectoryLock.acquireForInspection(directory, "the state");
+                case "snapshot" -> openSnapshot(directory.getParent());
                 case "replica" -> DirectoryLock.acquire(directory, "the state");
                 default ->
                     FileChannel.open(directory.resolve(DirectoryLock.FILE_NAME), StandardOpenOption.WRITE)
                             .lock();
             };
+        }
+
+        private static StateSnapshot openSnapshot(Path replica) throws Exception {
+            CompletableFuture<Digest> root = new CompletableFuture<>();
+            BlockingQueue<Runnable> completions = new LinkedBlockingQueue<>();
+            try (LmdbStateStore store = LmdbStateStore.open(replica, completions::add, root::completeExceptionally)) {
+                store.takeCheckpoint(1, Map.of(), root::complete);
+                while (!root.isDone()) {
+                    completions.take().run();
+                }
+            }
+            return StateSnapshot.open(replica, false, 1, root.get()).orElseThrow();
         }
     }
 
@@ -76,9 +94,11 @@ class DirectoryLockTest {
         holder.destroyForcibly().waitFor();
     }
 
-    @Test
-    void startWaitsForAnInspection() throws Exception {
-        startHolder("inspection");
+    /** A backup of a stopped replica holds a snapshot. */
+    @ParameterizedTest
+    @ValueSource(strings = {"inspection", "snapshot"})
+    void startWaitsForAReader(String role) throws Exception {
+        startHolder(role);
         FutureTask<DirectoryLock> start = new FutureTask<>(() -> {
             LmdbStateStore.freeSpaceForStartup(replica);
             return DirectoryLock.acquire(state, "the state");
