@@ -231,7 +231,8 @@ final class CallTracker {
                 fail(
                         operation.future(),
                         outcomeUnknownException(
-                                "the client stopped retransmitting it, because the replicas ended the session or did not answer for ten minutes",
+                                "the client stopped retransmitting it, because the replicas ended the session or did"
+                                        + " not answer for ten minutes",
                                 operation.future()));
             }
             return;

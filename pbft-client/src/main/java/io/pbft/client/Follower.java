@@ -32,7 +32,8 @@ public interface Follower<E> {
     /**
      * Reports that the subscription has ended. This method is not called after {@link Following#close}.
      *
-     * @param cause an {@link EventsEndedException}, which has the position to resume from, or a {@link ClosedException}
+     * @param cause an {@link EventsEndedException}, which has the position to resume from, a {@link ClosedException},
+     *     or an {@link OverloadedException} if the client has too many subscriptions
      */
     void onEnd(PbftException cause);
 }

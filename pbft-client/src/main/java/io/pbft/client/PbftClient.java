@@ -254,7 +254,9 @@ public final class PbftClient implements AutoCloseable {
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
             CompletableFuture<Reply> later = new CompletableFuture<>();
-            var unused = future.whenComplete((reply, failure) -> loop.callbacks.complete(later, reply, failure));
+            var unused = finalOutcome(future)
+                    .whenComplete((reply, wrapped) ->
+                            loop.callbacks.complete(later, reply, wrapped == null ? null : wrapped.getCause()));
             throw new OutcomeUnknownException(INTERRUPTED_MESSAGE, later);
         } catch (ExecutionException e) {
             throw unwrapCause(e);
@@ -273,15 +275,23 @@ public final class PbftClient implements AutoCloseable {
             return future.get();
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
-            throw new OutcomeUnknownException(INTERRUPTED_MESSAGE, future.thenApply(result -> {
-                if (result instanceof Reply reply) {
-                    return reply;
-                }
-                throw new IllegalStateException("the outcome is not a Reply; get it from the original future");
-            }));
+            throw new OutcomeUnknownException(INTERRUPTED_MESSAGE, finalOutcome(future));
         } catch (ExecutionException e) {
             throw unwrapCause(e);
         }
+    }
+
+    /** Follows a call beyond its deadline. A failure is the cause of a {@code CompletionException}. */
+    private static CompletableFuture<Reply> finalOutcome(CompletableFuture<?> call) {
+        return call.thenApply(result -> {
+                    if (result instanceof Reply reply) {
+                        return reply;
+                    }
+                    throw new IllegalStateException("the outcome is not a Reply; get it from the original future");
+                })
+                .exceptionallyCompose(wrapped -> wrapped.getCause() instanceof OutcomeUnknownException unknown
+                        ? unknown.later()
+                        : CompletableFuture.failedFuture(wrapped));
     }
 
     private static RuntimeException unwrapCause(ExecutionException e) {
@@ -384,7 +394,8 @@ public final class PbftClient implements AutoCloseable {
     }
 
     /**
-     * Subscribes to the events that the state machine emits.
+     * Subscribes to the events that the state machine emits. If the client already has 4,096 subscriptions, the new one ends
+     * immediately with an {@link OverloadedException}.
      *
      * <pre>{@code
      * Reply seen = client.query(question, ReadMode.FAST);

@@ -19,6 +19,9 @@ final class SubscriptionDispatcher {
     /** The maximum number of horizon query timestamps that are retained until subscribers catch up with them. */
     private static final int QUERY_TIMES_MAX = 64;
 
+    /** A replica can store the requests of this many subscriptions for one client, unless their prefixes are very long. */
+    private static final int SUBSCRIPTIONS_MAX = 4_096;
+
     private static final Logger LOG = LoggerFactory.getLogger(SubscriptionDispatcher.class);
 
     private final Consumer<Input> coreInput;
@@ -35,6 +38,11 @@ final class SubscriptionDispatcher {
     }
 
     void subscribe(Following following, long ticket) {
+        if (byTicket.size() >= SUBSCRIPTIONS_MAX) {
+            following.deliverEnd(new OverloadedException("Cannot follow events: the client has reached its limit of "
+                    + SUBSCRIPTIONS_MAX + " subscriptions. Close some, or combine them under a shorter prefix."));
+            return;
+        }
         byTicket.put(ticket, following);
         tickets.put(following, ticket);
         Following.SubscriptionRange wanted = following.range;

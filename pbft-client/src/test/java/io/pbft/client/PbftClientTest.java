@@ -18,7 +18,9 @@ import io.pbft.client.testing.TestCluster;
 import io.pbft.crypto.Bytes;
 import io.pbft.crypto.KeyFiles;
 import io.pbft.protocol.ClusterConfig;
+import io.pbft.protocol.Emitted;
 import io.pbft.protocol.Limits;
+import io.pbft.protocol.Place;
 import io.pbft.protocol.codec.Codec;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -30,6 +32,7 @@ import java.util.Optional;
 import java.util.concurrent.BlockingQueue;
 import java.util.concurrent.CancellationException;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.Executor;
 import java.util.concurrent.ExecutorService;
@@ -671,6 +674,49 @@ class PbftClientTest {
             network.executing(true);
             network.reconnect(0);
             assertThat(later.get().result()).isEqualTo(RESULT);
+        }
+    }
+
+    @Test
+    void interruptedWaitDeliversAnOutcomeThatArrivesAfterTheDeadline() {
+        try (PbftClient client = PbftClient.connect(config.withCallbacks(Runnable::run), network)) {
+            client.call(OP);
+            network.executing(false);
+            CompletableFuture<Reply> call = client.submit(OP, Duration.ofMillis(300));
+            Thread.currentThread().interrupt();
+            var unknown = catchThrowableOfType(OutcomeUnknownException.class, () -> PbftClient.await(call));
+            assertThat(Thread.interrupted()).isTrue();
+            assertThatThrownBy(call::join).hasCauseInstanceOf(OutcomeUnknownException.class);
+
+            network.executing(true);
+            network.reconnect(0);
+            assertThat(unknown.later().join().result()).isEqualTo(RESULT);
+        }
+    }
+
+    @Test
+    void subscriptionBeyondTheLimitEndsWithAnErrorUntilOneIsClosed() {
+        try (PbftClient client = PbftClient.connect(config.withCallbacks(Runnable::run), network)) {
+            List<PbftException> ends = new CopyOnWriteArrayList<>();
+            Follower<Emitted> follower = new Follower<>() {
+                @Override
+                public void onEvents(List<Emitted> events) {}
+
+                @Override
+                public void onEnd(PbftException cause) {
+                    ends.add(cause);
+                }
+            };
+            Following first = client.follow(Bytes.EMPTY, Place.NOW, follower);
+            for (int i = 0; i < 4_096; i++) {
+                client.follow(Bytes.EMPTY, Place.NOW, follower);
+            }
+            first.close();
+            client.follow(Bytes.EMPTY, Place.NOW, follower);
+            client.status().join();
+
+            assertThat(ends).singleElement().isInstanceOf(OverloadedException.class);
+            assertThat(ends.get(0)).hasMessageContaining("4096");
         }
     }
 

@@ -17,6 +17,7 @@ import java.util.Arrays;
 import java.util.List;
 import java.util.Optional;
 import java.util.TreeMap;
+import java.util.stream.LongStream;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 
@@ -469,6 +470,28 @@ class FollowersTest {
             sayEvents(replica, resumed[replica], 5, 6, 7, 8);
         }
         assertThat(told).as("closed subscriptions release the budget").hasSize(5);
+    }
+
+    @Test
+    void subscriberCatchesUpInOneRoundWhileBlockedOnesExhaustTheBudget() {
+        for (long seq = 4; seq <= 8; seq++) {
+            happens(seq, "x".repeat(200_000));
+        }
+        for (FollowRequest[] query : subscribeMany(20)) {
+            for (int replica = 0; replica < 4; replica++) {
+                sayEvents(replica, query[replica], 4, 5, 6, 7, 8);
+            }
+        }
+        long[] backlog = LongStream.rangeClosed(9, 108).toArray();
+        Arrays.stream(backlog).forEach(seq -> happens(seq, "small"));
+        told.clear();
+        Arrays.fill(asked, null);
+        step(new Input.Subscribe(TICKET + 21, Bytes.EMPTY, Bytes.EMPTY, Place.endOf(8)));
+        FollowRequest[] query = asked.clone();
+        for (int replica = 0; replica < 4; replica++) {
+            sayEvents(replica, query[replica], backlog);
+        }
+        assertThat(told).hasSameSizeAs(backlog);
     }
 
     @Test

@@ -52,6 +52,9 @@ final class EventStream {
     /** Backpressure threshold: no events are requested while the application has this many unconsumed bytes. */
     static final long UNCONSUMED_BYTES_MAX = 1 << 20;
 
+    /** A stream may deliver this much even if blocked subscribers have used up the client's budget, so that it can catch up. */
+    private static final long RESERVED_BYTES = 32 << 10;
+
     /** The approximate memory of a decoded event or chain mark, apart from its key and body. */
     private static final int ITEM_OVERHEAD_BYTES = 128;
 
@@ -386,7 +389,7 @@ final class EventStream {
         for (int i = 0;
                 i < sourceBatches.size() && sourceMarks.get(i).position().compareTo(place) <= 0;
                 i++) {
-            if (i > 0 && allUnconsumed.isFull()) {
+            if (i > 0 && unconsumedBytes >= RESERVED_BYTES && allUnconsumed.isFull()) {
                 // The next query fetches the remaining batches again.
                 place = sourceMarks.get(i - 1).position();
                 break;

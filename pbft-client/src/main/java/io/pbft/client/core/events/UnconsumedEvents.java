@@ -11,7 +11,7 @@ final class UnconsumedEvents {
         bytes += more;
     }
 
-    /** Returns whether prefetching must stop. An idle subscriber still gets one batch, so that none waits for another. */
+    /** Returns whether prefetching must stop. An idle subscriber still receives events, so none waits for another. */
     boolean isFull() {
         return bytes >= BYTES_MAX;
     }
