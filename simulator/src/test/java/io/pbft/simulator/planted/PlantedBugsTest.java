@@ -57,6 +57,7 @@ class PlantedBugsTest {
         "sent-operation-evicted, later",
         "deadline-frees-capacity, backpressure",
         "sent-reported-as-not-sent, not-sent",
+        "prefix-index-omits-batch, watches",
     })
     @Tag("long")
     void bugsOfOtherKindsAreCaught(String name, String check) {

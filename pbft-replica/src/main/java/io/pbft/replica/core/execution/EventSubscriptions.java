@@ -37,7 +37,8 @@ import org.jspecify.annotations.Nullable;
  * remembers only its prefix, so that the {@link PrefixIndex} also serves the subscriber's next request. NOT thread-safe.
  *
  * <p>Memory is limited per client and in total. A new request displaces the one that arrived first, which usually belongs to
- * a closed subscription. Otherwise its client resends it, so too many subscriptions degrade to polling instead of starving.
+ * a closed subscription. Otherwise its client resends it, so too many subscriptions degrade to polling instead of starving
+ * (rule: no starved watches).
  *
  * <p>Searching the event log runs on the core thread, so it is metered even if it finds nothing. Clients take turns, one
  * request each, within a quota per client and a quota for all clients. One turn searches at most {@link #SCAN_BYTES_MAX}
