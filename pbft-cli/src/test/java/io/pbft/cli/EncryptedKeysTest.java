@@ -11,6 +11,7 @@ import io.pbft.client.ConfigException;
 import io.pbft.crypto.Bytes;
 import io.pbft.crypto.KeyFiles;
 import io.pbft.crypto.Passphrase;
+import io.pbft.crypto.ProcessPassphrase;
 import io.pbft.protocol.ClusterConfig;
 import io.pbft.replica.kv.KvStateMachine;
 import io.pbft.support.Exit;
@@ -54,6 +55,7 @@ class EncryptedKeysTest {
     @AfterEach
     void forgetPassphrase() {
         Passphrase.setDefault(null);
+        ProcessPassphrase.stopAsking();
     }
 
     private Bytes encrypt(Path key) throws IOException {
@@ -86,6 +88,34 @@ class EncryptedKeysTest {
         assertThat(init.exit()).isEqualTo(Exit.USAGE);
         assertThat(init.err()).contains("passphrase file does not exist").doesNotContain("horse");
         assertThat(temp.resolve("new")).doesNotExist();
+    }
+
+    /** A user who types passphrases has none configured, and easily forgets --ask-passphrase. */
+    @Test
+    void directoryWithAnEncryptedKeyGetsNoPlainOne() throws IOException {
+        encrypt(dir.resolve("client-0/key.pem"));
+
+        assertThat(errorOf("key generate --dir " + dir)).contains("client-0", "is encrypted");
+        assertThat(errorOf("org create --name acme --dir " + dir)).contains("client-0", "is encrypted");
+        assertThat(dir.resolve("new-keys")).doesNotExist();
+        assertThat(dir.resolve("approval")).doesNotExist();
+
+        Passphrase typed = Passphrase.read(file);
+        ProcessPassphrase.askWith(prompt -> typed);
+        String key = run("key", "generate", "--dir", dir);
+        assertThat(dir.resolve("new-keys/" + key + ".pem")).content().contains(ENCRYPTED);
+    }
+
+    /** Under systemd, only the replica's unit has the passphrase. */
+    @Test
+    void doctorWithoutThePassphraseStillFindsALostJournal() throws IOException {
+        encrypt(dir.resolve("replica-1/key.pem"));
+        encrypt(dir.resolve("replica-2/key.pem"));
+        Files.delete(dir.resolve("replica-1/never-started"));
+
+        assertThat(CommandRun.of("doctor", "--dir", dir).out().replaceAll("\\s+", " "))
+                .contains("[JOURNAL_LOST]", "--id 1 --rejoin", "replica-2/key.pem, because the key is encrypted")
+                .doesNotContain("must own all files");
     }
 
     @Test

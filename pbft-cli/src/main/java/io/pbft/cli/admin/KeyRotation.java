@@ -67,10 +67,10 @@ public final class KeyRotation {
                     && passphrase.isEmpty()
                     && Files.exists(keyFile)
                     && ProcessPassphrase.get().isPresent()) {
-                throw CliException.usage(
-                        "cannot rotate " + keyFile + ", because it is not encrypted, so its client may"
-                                + " lack the passphrase of the new key. Encrypt it with 'openssl pkcs8 -topk8 -scrypt' and restart"
-                                + " the client with the passphrase, or move the file away if it is no longer in use. Nothing was changed");
+                throw CliException.usage("cannot rotate " + keyFile + ", because it is not encrypted, so its client may"
+                        + " lack the passphrase of the new key. Encrypt it with"
+                        + " 'openssl pkcs8 -topk8 -scrypt' and restart the client with the passphrase,"
+                        + " or move the file away if it is no longer in use. Nothing was changed");
             }
             KeyFiles.writePrivate(nextKeyFile, Ed25519.newPrivateKey(new SecureRandom()), passphrase);
         }

@@ -127,8 +127,8 @@ final class ReplicaKeyRotation {
             throw CliException.failed(
                     "replica " + replicaId + " does not report this key as its next key, and would stop"
                             + " without it. Use the key that '" + keyGenerateCommandLine()
-                            + "' prints on its machine. If that key is encrypted, the replica must run with its passphrase."
-                            + " Nothing was changed");
+                            + "' prints on its machine. If that key is encrypted, the replica must run with"
+                            + " its passphrase. Nothing was changed");
         }
     }
 

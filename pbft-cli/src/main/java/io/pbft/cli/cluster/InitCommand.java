@@ -92,9 +92,8 @@ public final class InitCommand implements Callable<Integer> {
         requireOneKeyPerReplica(replicas);
         List<String> found = new ArrayList<>(risksOf(planned));
         if (deployment.isPresent() && ProcessPassphrase.get().isPresent()) {
-            found.add(
-                    "The keys will be encrypted, but the generated containers have no passphrase. They cannot start until"
-                            + " you mount it in each of them and set PBFT_PASSPHRASE_FILE.");
+            found.add("The keys will be encrypted, but the generated containers have no passphrase."
+                    + " They cannot start until you mount it in each of them and set PBFT_PASSPHRASE_FILE.");
         }
         risks.confirm(found);
         ClusterConfig config = deployment

@@ -3,6 +3,7 @@ package io.pbft.cli.cluster;
 import io.pbft.crypto.Bytes;
 import io.pbft.crypto.Ed25519;
 import io.pbft.crypto.KeyFiles;
+import io.pbft.crypto.ProcessPassphrase;
 import io.pbft.crypto.PublicKey;
 import io.pbft.crypto.io.DurableFiles;
 import java.io.IOException;
@@ -40,7 +41,21 @@ public record UnassignedKeyStore(Path clusterDirectory) {
                 .toList();
     }
 
+    /**
+     * Obtains the passphrase of the directory's encrypted keys, unless one is configured. A user who types passphrases would
+     * otherwise get a plain key, and later replace an encrypted key with it.
+     */
+    public void adoptPassphrase() {
+        Stream.ofNullable(clusterDirectory.toFile().list())
+                .flatMap(Stream::of)
+                .sorted()
+                .takeWhile(any -> ProcessPassphrase.get().isEmpty())
+                .forEach(name ->
+                        KeyFiles.passphraseOf(clusterDirectory.resolve(name).resolve("key.pem")));
+    }
+
     public PublicKey generate() throws IOException {
+        adoptPassphrase();
         DurableFiles.createDirectories(clusterDirectory);
         createPrivateDirectory(directory());
         Bytes privateKey = Ed25519.newPrivateKey(new SecureRandom());

@@ -319,10 +319,10 @@ public final class DoctorCommand implements Callable<Integer> {
             List<Integer> inaccessible) {
         ReplicaFolder replicaFolder = ReplicaFolder.of(directory.path(), id);
         try {
-            DirectoryInspection.requireKey(cluster, id, replicaFolder);
+            List<Finding> lockedKey = checkKey(cluster, id, replicaFolder);
             DirectoryInspection found = DirectoryInspection.of(cluster, id, replicaFolder);
             if (found.corruptions().isEmpty()) {
-                return List.of();
+                return lockedKey;
             }
             if (found.journal().unreadable()) {
                 unreadable.add(id);
@@ -365,6 +365,21 @@ public final class DoctorCommand implements Callable<Integer> {
                     "Run pbft doctor as the replica's user, who must own all files in " + replicaFolder.path()
                             + ". If the error remains, correct the file that it names."));
         }
+    }
+
+    /** A missing passphrase does not end the inspection, because often only the replica's service manager has it. */
+    private static List<Finding> checkKey(ClusterConfig cluster, int id, ReplicaFolder folder) {
+        try {
+            KeyFiles.passphraseOf(folder.key());
+        } catch (KeyFiles.KeyFileException e) {
+            return List.of(new Finding(
+                    false,
+                    Finding.Kind.DATA_DIRECTORY_UNUSABLE.summary(id),
+                    e.getMessage() + ".",
+                    "Only the key is unchecked. Make sure that the replica starts with the key's passphrase."));
+        }
+        DirectoryInspection.requireKey(cluster, id, folder);
+        return List.of();
     }
 
     private static boolean hasIntactJournal(ReplicaFolder folder) {

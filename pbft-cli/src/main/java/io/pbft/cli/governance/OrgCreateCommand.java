@@ -147,6 +147,7 @@ final class OrgCreateCommand implements Callable<Integer> {
                         .toList());
         Optional<PublicKey> held =
                 approvalKey.or(() -> signer.hasAgent() ? Optional.of(signer.onlyAgentKey()) : Optional.empty());
+        new UnassignedKeyStore(directory.path()).adoptPassphrase();
         DurableFiles.createDirectories(directory.path());
         List<Descriptor.Replica> replicas = new ArrayList<>();
         for (Descriptor.Replica replica : draft.replicas()) {

@@ -73,8 +73,9 @@ record AgentDirectory(Path path) {
         if (passphrase.isEmpty() && ProcessPassphrase.get().isPresent()) {
             throw CliException.usage(
                     "the agent has a passphrase, but " + replica.key() + " is not encrypted, so the replica"
-                            + " may be unable to open its next key. Encrypt that file with 'openssl pkcs8 -topk8 -scrypt', and"
-                            + " restart the replica with the passphrase first");
+                            + " may be unable to open its next key. Encrypt that file with"
+                            + " 'openssl pkcs8 -topk8 -scrypt', and restart the replica with the"
+                            + " passphrase first");
         }
         DurableFile.delete(passphraseCheckFile());
         if (passphrase.isPresent()) {
