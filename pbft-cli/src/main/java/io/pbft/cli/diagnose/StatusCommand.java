@@ -127,11 +127,11 @@ public final class StatusCommand implements Callable<Integer> {
             return Exit.OK;
         }
         if (isUnknown) {
-            throw CliException.unreachable(
-                    "it is unknown whether the cluster is available, because "
-                            + directory.path()
-                            + " has no key with which to query the remote replicas, and no local replica"
-                            + " reaches a quorum. Run this command in a directory with a client, administrator or operator key");
+            throw CliException.unreachable("it is unknown whether the cluster is available, because "
+                    + directory.path()
+                    + " has no key with which to query the remote replicas, and no local replica"
+                    + " has current reports from a quorum. Run this command in a directory with a client,"
+                    + " administrator or operator key, and supply its passphrase if it is encrypted");
         }
         throw CliException.unreachable(work + " of " + quorum.replicas() + " replicas are available, but a quorum is "
                 + quorum.quorum() + ". Find the cause with: pbft doctor --dir " + directory.path());

@@ -31,7 +31,11 @@ public final class AppendOption {
         return options.write(admin -> {
             Action action = builder.apply(admin);
             List<Action> actions = new ArrayList<>(earlier(options, admin));
-            actions.removeIf(other -> subject(other).equals(subject(action)));
+            if (actions.removeIf(other -> subject(other).equals(subject(action)))) {
+                options.risks()
+                        .note("This replaces the file's earlier change of "
+                                + subject(action).orElseThrow() + ".");
+            }
             actions.add(action);
             return actions;
         });
@@ -52,12 +56,13 @@ public final class AppendOption {
 
     private static Optional<String> subject(Action action) {
         if (action instanceof Action.SetGrant set) {
-            return Optional.of("grant " + set.grant().organization());
+            return Optional.of("the grant of " + set.grant().organization());
         } else if (action instanceof Action.WithdrawGrant withdraw) {
-            return Optional.of("grant " + withdraw.organization());
+            return Optional.of("the grant of " + withdraw.organization());
         }
         return action instanceof Action.SetLedgerBudget set
-                ? Optional.of("budget " + set.organization())
+                ? Optional.of(
+                        set.organization().isEmpty() ? "the default budget" : "the budget of " + set.organization())
                 : Optional.empty();
     }
 

@@ -33,6 +33,7 @@ record OnlineReview(AdminClient admin, ClusterConfig cluster, OrganizationDirect
         if (has(proposal, Action.SetGrant.class)
                 || has(proposal, Action.AddClient.class)
                 || has(proposal, Action.RestoreIdentity.class)) {
+            known.put("queried", true);
             admin.grants().stream().map(GrantReport::toJson).forEach(known.putArray("grants")::add);
             admin.clients().stream().map(OnlineReview::toJson).forEach(known.putArray("registered")::add);
         }

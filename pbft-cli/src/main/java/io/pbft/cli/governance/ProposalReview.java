@@ -74,12 +74,7 @@ final class ProposalReview {
                         .map(use -> "the approval of " + use.organization())
                         .orElse(Phrases.pluralize(before.charter().threshold(), "approval") + " from "
                                 + ReviewText.names(before.charter())));
-        text.value(
-                "based on",
-                !lastConfig.has("registered")
-                        ? "cluster.json only. Run 'pbft config' to check against clients and waiting proposals"
-                        : "the 'pbft config' of " + lastConfig.path("savedAt").asText("an unknown time")
-                                + ", which may be outdated");
+        text.value("based on", basis(lastConfig));
         text.value("stale after", "any change of the charter, replicas or parameters by a different proposal");
         proposal.actions().stream()
                 .flatMap(action -> conflictingChange(action).stream())
@@ -105,6 +100,16 @@ final class ProposalReview {
         return text;
     }
 
+    private static String basis(JsonNode lastConfig) {
+        if (lastConfig.has("queried")) {
+            return "the present clients and grants";
+        }
+        return lastConfig.has("registered")
+                ? "the 'pbft config' of " + lastConfig.path("savedAt").asText("an unknown time")
+                        + ", which may be outdated"
+                : "cluster.json only. Run 'pbft config' to check against clients and waiting proposals";
+    }
+
     /** Names the change that invalidates an action even though the charter stays the same. */
     private static Optional<String> conflictingChange(Action action) {
         if (action instanceof Action.ChangeSettings) {
@@ -120,6 +125,8 @@ final class ProposalReview {
             return Optional.of("any other change of the key, name, owner or access of client " + update.id());
         } else if (action instanceof Action.RevokeClient revoke) {
             return Optional.of("a new owner or the revocation of client " + revoke.id());
+        } else if (action instanceof Action.UseGrant use) {
+            return Optional.of("a change that narrows, withdraws or uses up the grant of " + use.organization());
         } else if (action instanceof Action.WithdrawGrant withdraw) {
             return Optional.of("any other withdrawal of the grant of " + withdraw.organization());
         }

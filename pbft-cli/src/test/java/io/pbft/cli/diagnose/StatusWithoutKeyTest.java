@@ -54,8 +54,8 @@ class StatusWithoutKeyTest {
         replicas.awaitConnected();
         replicas.awaitEra(0);
 
-        assertThat(status().out()).contains("a local replica relayed the other reports");
         Eventually.holds("all reports have arrived", () -> status().out().contains("is available and can lose 1"));
+        assertThat(status().out()).contains("a local replica relayed the other reports");
         assertThat(status().exit()).isZero();
         assertThat(status().out())
                 .as("no COMMIT is missing before the first request")

@@ -60,7 +60,7 @@ class CollectedProposalsTest {
         Path grants = orgs.propose("acme", "ledger budget 1GiB");
         append(grants, "ledger budget 2GiB --org birch");
         for (String org : FourFounders.NAMES) {
-            append(grants, grant(org, org + "/"));
+            assertThat(append(grants, grant(org, org + "/"))).contains("the present clients and grants");
         }
 
         orgs.pass(grants, "acme");
@@ -80,7 +80,9 @@ class CollectedProposalsTest {
         List<Path> approvals = orgs.approve("proposal", file, "acme");
 
         append(file, "ledger budget 4GiB");
-        append(file, grant("cedar", "cedar/right"));
+        assertThat(orgs.attempt("acme", grant("cedar", "cedar/right") + " --append --propose", file)
+                        .err())
+                .contains("replaces the file's earlier change of the grant of cedar");
 
         assertThat(AwaitedProposal.read(file).actions()).hasSize(2);
         assertThat(orgs.run("acme", "proposal show", file)).contains("cedar/right", "4,294,967,296");

@@ -438,8 +438,19 @@ class OfflineCommandsTest {
                     .as(review)
                     .isEqualTo(actions.get(0).kind() == Action.Kind.ERA);
         });
+        assertThat(expected.keySet().stream().flatMap(List::stream).<Class<?>>map(Object::getClass))
+                .contains(Action.class.getPermittedSubclasses());
+    }
+
+    @Test
+    void reviewNamesConflictingChangesAndTheOptionsOfAJar() {
+        Digest jar = Digest.of(Bytes.utf8("jar"));
         assertThat(review(new Action.ActivateService("bank", 1, 2))).contains("or a new version of the service bank");
         assertThat(review(new Action.RevokeClient(7, "acme"))).contains("or the revocation of client 7");
+        assertThat(review(
+                        new Action.UseGrant("acme", Signature.copyOf(new byte[64], 0, 64)),
+                        new Action.AddClient(new ClientRecord(KEY, "shop", "acme", Rights.ALL), 0)))
+                .contains("or uses up the grant of acme");
         assertThat(review(new Action.ChangeJar(new JarVersion("bank", 2, jar), jar)
                         .withLimits(new WorkLimits(50_000_000, 99))))
                 .contains("limits 50000000 steps and 99 nested calls", "exceeds the default");
@@ -447,8 +458,6 @@ class OfflineCommandsTest {
                 .contains("acknowledged writes can be contradicted or lost");
         assertThat(review(new Action.ChangeJar(new JarVersion("bank", 2, jar), jar).withMinSteps(65_536)))
                 .contains("at least 65536 steps per call", "about 128 calls");
-        assertThat(expected.keySet().stream().flatMap(List::stream).<Class<?>>map(Object::getClass))
-                .contains(Action.class.getPermittedSubclasses());
     }
 
     /** The commands neither propose nor submit such a level, but another organization may use its own program. */
