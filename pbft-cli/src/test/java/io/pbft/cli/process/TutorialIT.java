@@ -11,6 +11,7 @@ import io.pbft.cli.ClusterFixture;
 import io.pbft.cli.PbftProcess;
 import io.pbft.cli.TestJvm;
 import io.pbft.crypto.Bytes;
+import io.pbft.replica.server.files.DurableFile;
 import io.pbft.replica.server.net.FreePorts;
 import java.io.IOException;
 import java.io.InputStream;
@@ -28,6 +29,7 @@ import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
+import java.util.regex.MatchResult;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import java.util.stream.Stream;
@@ -141,23 +143,39 @@ class TutorialIT {
         List<Integer> ports = FreePorts.reserveOn("127.0.0.1", founders.size());
         StringBuilder page = new StringBuilder("```sh\nmkdir mail\nexamples/registry/build 1 mail/registry-1.jar\n```");
         // The guide shows only Acme's commands.
-        STEP.matcher(guide).results().forEach(step -> {
-            for (int i = 0; i < founders.size(); i++) {
-                page.append(step.group()
-                        .replace("\npbft ", "\n./pbft ")
+        STEP.matcher(guide).results().map(MatchResult::group).forEach(step -> {
+            int actors = step.contains("proposal approve")
+                    ? 3
+                    : step.matches("(?s).*( build | --propose | submit ).*") ? 1 : 4;
+            for (int i = 0; i < actors; i++) {
+                page.append(step.replace("pbft ", "./pbft ")
                         .replace("acme", founders.get(i))
                         .replace("a.example:7000", "127.0.0.1:" + ports.get(i))
-                        .replace("--id 0", "--id " + i));
+                        .replace("replica-0", "replica-" + i));
             }
         });
-        // The guide refers to the tutorial for the first client.
-        functions.append("call() { ./pbft call --dir $1 --service registry \"$2\"; }\n");
-        page.append(page("several-organizations.md")
-                .split("## Propose|## Export", -1)[1]
-                .replace("client-4", "client-0"));
+        // The loop over the grants runs four times.
+        assertThat(page.toString().split("\\./pbft ", -1).length - 1 + 3).isLessThanOrEqualTo(40);
+        page.append("""
+                ```sh
+                ./pbft genesis install --dir shop mail/genesis mail/genesis.*
+                ./pbft key generate --dir shop --client-of acme > shop.key
+                ./pbft client add --dir acme --signed-key shop.key
+                ./pbft key install --dir shop client-0
+                ./pbft call --dir shop --service registry '{"type":"Register","id":"gold"}'
+                ```""");
+        // Each machine has its own passphrase, which replaces the variable that the guide sets.
+        String encrypting = DIRECTORY.matcher(page).replaceAll(directory -> {
+            Path file = temp.resolve(directory.group(1) + ".passphrase");
+            DurableFile.writePrivate(file, directory.group(1).getBytes(ISO_8859_1));
+            return "$0 --passphrase-file " + file.getFileName();
+        });
 
-        assertThat(followInCheckout(page.toString(), temp.resolve("cluster"))).isEqualTo(1);
+        followInCheckout(encrypting, temp.resolve("cluster"));
+
         assertThat(servers).hasSize(4);
+        assertThat(filesWith(Bytes.utf8("BEGIN ENCRYPTED PRIVATE KEY"), temp)).hasSize(13);
+        assertThat(filesWith(Bytes.utf8("BEGIN PRIVATE KEY"), temp)).isEmpty();
     }
 
     @Test
