@@ -22,6 +22,7 @@ import io.pbft.replica.server.NewCluster;
 import io.pbft.replica.server.ReplicaFolder;
 import io.pbft.replica.service.JarStore;
 import io.pbft.replica.service.Services;
+import io.pbft.simulator.workload.WorkloadMachine;
 import io.pbft.support.text.Json;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -115,7 +116,7 @@ class FeatureActivationTest {
     @Test
     void guardingAnEmbeddedServiceIsARiskForRestrictedClients() throws IOException {
         createClusterOfRelease050();
-        replicas.startFour(dir, KvStateMachine::new);
+        replicas.startFour(dir, () -> Services.of(new KvStateMachine()).with("app", new WorkloadMachine()));
         replicas.awaitEra(0);
         run("client", "add", "--dir", dir, "--prefix", "a/");
 

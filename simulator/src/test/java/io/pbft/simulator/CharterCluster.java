@@ -376,8 +376,11 @@ final class CharterCluster {
                     return Bytes.EMPTY;
                 }
             };
-            return Timers.over(
-                    Services.of(recorder).with("store", new KvStateMachine()).with("other", recorder));
+            return Timers.over(Services.of(recorder)
+                    .with("store", new KvStateMachine())
+                    .with("other", recorder)
+                    .with("plain", new PermissionSteps.Plain())
+                    .with("door", new PermissionSteps.Door().create()));
         }
 
         @Override

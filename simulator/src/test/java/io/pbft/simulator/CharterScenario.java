@@ -91,6 +91,7 @@ public final class CharterScenario {
                 IntStream.range(0, 4).mapToObj(id -> new Action.SetRecoveryAgent(id, key("agent " + id)));
         enact(Stream.concat(Stream.of(new Action.SetRecovery(1, 0)), agents).toArray(Action[]::new));
         enact(addClient("a", key("client 0")), addClient("b", key("client 1")), addClient("c", key("client 2")));
+        PermissionSteps permissions = new PermissionSteps(this, cluster, model);
         List<Runnable> steps = new ArrayList<>(List.<Runnable>of(
                 this::submitBadApprovals,
                 this::replayAndExpire,
@@ -99,6 +100,9 @@ public final class CharterScenario {
                 this::revokeAlone,
                 grants::exceedPermissions,
                 grants::exceedLimits,
+                grants::exceedOperations,
+                permissions::exceedPrefixes,
+                permissions::exceedOperations,
                 this::approveAsAdministrators,
                 this::abuseRecoveryKey,
                 this::forgeProofs,

@@ -41,7 +41,10 @@ final class GrantModel {
     private static boolean covers(Grant grant, ClientRecord client) {
         boolean isPrivileged = client.rights().equals(Rights.OBSERVER)
                 || prefixes(client.rights()).contains("pbft/guests");
+        List<String> granted = grant.rights().operations();
+        List<String> requested = client.rights().operations();
         return !isPrivileged
+                && (granted.isEmpty() || (!requested.isEmpty() && granted.containsAll(requested)))
                 && client.owner().equals(grant.organization())
                 && !(grant.rights().readOnly() && !client.rights().readOnly())
                 && prefixes(client.rights()).stream()

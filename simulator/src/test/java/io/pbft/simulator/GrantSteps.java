@@ -65,6 +65,18 @@ record GrantSteps(CharterScenario scenario, CharterCluster cluster, CharterModel
         require(!write(second), "an organization exceeds its quota by replacing a client");
     }
 
+    void exceedOperations() {
+        grant("c", only("store/A", "store/B"), 8, 100);
+        add("c", Rights.ALL);
+        add("c", only("store/A", "store/C"));
+        add("c", only("store/B"));
+        grant("c", only("store/A"), 8, 100);
+    }
+
+    private static Rights only(String... operations) {
+        return Rights.ALL.withOperations(List.of(operations));
+    }
+
     void beforeExpulsion() {
         grant("a", Rights.ALL, 8, 100);
         add("a", Rights.ALL);

@@ -33,6 +33,7 @@ import io.pbft.replica.host.timer.StateWithTimers;
 import io.pbft.replica.host.timer.TimerHold;
 import io.pbft.replica.host.timer.TimerSchedule;
 import io.pbft.replica.limits.FailureText;
+import io.pbft.replica.service.Permissions;
 import io.pbft.replica.service.TypedService;
 import java.time.Instant;
 import java.util.ArrayList;
@@ -235,9 +236,9 @@ public final class InMemoryState implements State {
     }
 
     private <R> R call(TypedService service, int client, TypedOperation<R> operation) {
-        Bytes result = apply(
-                machineOf(service),
-                Operation.of(TypedOperations.encode(operation)).withClient(client));
+        Operation call = Operation.of(TypedOperations.encode(operation)).withClient(client);
+        Permissions.requireOperation(service.name(), inContext(call), operation.getClass());
+        Bytes result = apply(machineOf(service), call);
         return TypedOperations.results(operation).decode(result);
     }
 

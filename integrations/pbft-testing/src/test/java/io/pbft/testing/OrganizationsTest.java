@@ -31,6 +31,11 @@ class OrganizationsTest {
     /** Describes its caller, and stores each ordered description as a key. */
     private record Caller(String version) implements StateMachine {
         @Override
+        public boolean checksPermissions() {
+            return true;
+        }
+
+        @Override
         public Bytes apply(Operation operation, State state) {
             Bytes description = query(operation, state);
             state.put(description, Bytes.EMPTY);

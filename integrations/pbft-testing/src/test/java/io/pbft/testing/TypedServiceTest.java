@@ -192,6 +192,15 @@ class TypedServiceTest {
     }
 
     @Test
+    void limitToOperationsIncludesTheNameOfTheService() {
+        state.admit("acme");
+        state.addClient("acme", Rights.ALL.withOperations(List.of("notes/Write", "note/Read")));
+
+        state.call(notes, "acme", new Notes.Write("a"));
+        assertThatThrownBy(() -> state.call(notes, "acme", new Notes.Read())).hasMessageContaining("may not call Read");
+    }
+
+    @Test
     void samplesAreSortedIntoOperationsAndQueries() {
         assertThat(notes.sampleOperation(0, new Random(0), List.of("acme")))
                 .contains(Service.prefix("notes").concat(Bytes.utf8("{\"type\":\"Write\",\"text\":\"acme\"}")));

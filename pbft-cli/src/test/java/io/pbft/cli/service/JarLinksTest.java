@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.pbft.audit.determinism.JarScan;
 import io.pbft.checkpoint.store.MemoryStateStore;
+import io.pbft.client.PbftClient;
 import io.pbft.crypto.Digest;
 import io.pbft.protocol.membership.ClusterIds;
 import io.pbft.protocol.service.Query;
@@ -51,10 +52,10 @@ class JarLinksTest {
 
     @ParameterizedTest
     @CsvSource(delimiter = '|', textBlock = """
-        Object f() { return io.pbft.replica.host.limits.WorkMeter.class; }  | replica.host.limits.WorkMeter | Shop
-        Object f() { return new io.pbft.client.PbftClient[0][]; }           | client.PbftClient             | Shop
-        Object f() { return JarHost.get(); }                                | replica.service.JarHost       | Shop
-        List<A> list; record A() { static Object a = JarStore.of(); }       | replica.service.JarStore      | Shop > Shop$A
+        Object f = io.pbft.replica.host.limits.WorkMeter.class;       | replica.host.limits.WorkMeter | Shop
+        Object f = new io.pbft.client.PbftClient[0][];                | client.PbftClient             | Shop
+        Object f() { return JarHost.get(); }                          | replica.service.JarHost       | Shop
+        List<A> list; record A() { static Object a = JarStore.of(); } | replica.service.JarStore      | Shop > Shop$A
         """)
     void activationNamesTheClassFromLevel7On(String members, String type, String path) throws IOException {
         Path jar = jarWith(members);
@@ -70,6 +71,8 @@ class JarLinksTest {
         assertThat(failureAt(7, jarWith("""
             static class Client { Object type = io.pbft.client.PbftClient.class; }
             public static void main(String[] args) { Runnable run = () -> new Client(); }
+            static void main() { new Client(); }
+            static void main$lambda$0() { new Client(); }
             Object owners(Operation operation) { return operation.ownership(); }
             """))).isEmpty();
     }
@@ -93,8 +96,17 @@ class JarLinksTest {
         }
     }
 
+    public static final class Calling extends TypedService {
+        public Calling() {
+            super("calling");
+            onQuery(Ask.class, (ask, view) -> PbftClient.class.getName());
+        }
+    }
+
     @Test
     void unitTestRefusesTheSameClasses() {
+        assertThatThrownBy(PinnedJar.ofClass("calling", 1, Calling.class)::newProvider)
+                .hasMessageContaining("the class " + PbftClient.class.getName() + ",");
         assertThatThrownBy(PinnedJar.ofClass("unlimited", 1, Unlimited.class)::newProvider)
                 .hasMessageContaining("the class " + WorkMeter.class.getName());
     }

@@ -420,7 +420,7 @@ final class OperationRunner {
         Input.Result result = runCatching(OperationFailure.Kind.OPERATION, operation.client(), () -> {
             requireAvailable(operation);
             return view.sizeLimit()
-                    .enforce(() -> Permissions.enforce(stateMachine, operation)
+                    .enforce(() -> Permissions.enforceOutermost(stateMachine, operation)
                             .apply(operation, withTimers(view, operation.client())));
         });
         CallWork.ofThisThread().addAgreed(result.content().size() / RESULT_BYTES_PER_STEP);
@@ -437,7 +437,6 @@ final class OperationRunner {
         // supply a state machine that does not use Services. Without this check, a restricted client could call such a
         // state machine.
         operation.ownership().granted().checkUnnamedService(operation.client(), payload);
-        Permissions.requireNamedService(operation);
     }
 
     private OperationView openView(int client, OperationView.EventBudget events) {
@@ -523,7 +522,8 @@ final class OperationRunner {
         view.readFrom(state);
         Input.Result result = runCatching(OperationFailure.Kind.QUERY, query.client(), () -> {
             requireAvailable(operation);
-            return Permissions.enforce(stateMachine, operation).query(operation, withTimers(view, query.client()));
+            return Permissions.enforceOutermost(stateMachine, operation)
+                    .query(operation, withTimers(view, query.client()));
         });
         view.end(result.outcome() == Outcome.EXECUTED);
         return result;

@@ -71,7 +71,8 @@ final class ServiceVersions {
                     "this build",
                     "",
                     "the cluster uses pinned jars, but this state machine cannot run them. Build it with"
-                            + " Services.withJars, and let each layer around that implement io.pbft.replica.service.Layer");
+                            + " Services.withJars, and let each layer around that implement"
+                            + " io.pbft.replica.service.Layer");
         }
         return pinned;
     }

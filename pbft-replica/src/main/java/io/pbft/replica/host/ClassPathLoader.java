@@ -21,7 +21,10 @@ final class ClassPathLoader extends ClassLoader {
         this.level = level;
         Function<String, byte @Nullable []> own = name -> JarClassLoader.isSupplied(name) ? null : read(name);
         if (JarBehavior.CHECKED_LINKS.appliesAt(level)) {
-            JarLinks.findViolation(provider.getName(), own).ifPresent(reason -> {
+            // A test's class path has the client, which a jar normally lacks.
+            Function<String, byte @Nullable []> bundled =
+                    name -> name.startsWith("io.pbft.client.") ? null : own.apply(name);
+            JarLinks.findViolation(provider.getName(), bundled).ifPresent(reason -> {
                 throw new IllegalStateException("A replica would refuse this jar, because " + reason);
             });
         }

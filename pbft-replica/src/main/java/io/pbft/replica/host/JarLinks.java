@@ -21,9 +21,13 @@ import org.objectweb.asm.tree.ClassNode;
  * reflection passes it. The result decides activations from feature level 7 on, so a change needs a new level.
  */
 final class JarLinks {
-    private static final Pattern API = Pattern.compile(
-            "io/pbft/(checkpoint|crypto|protocol(/kv|/service)?"
-                    + "|replica(/kv|/service|/table)?)/(?!(ClusterConfig|ProtocolParameters|JarHost|JarStore|PinnedJar)\\b)[^/]+");
+    private static final Pattern API =
+            Pattern.compile("io/pbft/(checkpoint|crypto|protocol(/kv|/service)?|replica(/kv|/service|/table)?)"
+                    + "/(?!(ClusterConfig|ProtocolParameters|JarHost|JarStore|PinnedJar)\\b)[^/]+");
+
+    /** A main method and its lambdas, as the compilers of Java and Kotlin name them. */
+    private static final Pattern MAIN =
+            Pattern.compile("main\\((\\[Ljava/lang/String;)?\\)V|(lambda\\$main\\$|main\\$lambda).*");
 
     private static final Pattern CLASS_IN_DESCRIPTOR = Pattern.compile("L([^;<:]{1,1000}+)[;<]");
     private static final int CONSTANT_UTF8 = 1;
@@ -109,8 +113,8 @@ final class JarLinks {
         try {
             ClassNode type = new ClassNode();
             ClassRewriter.reader(code).accept(type, ClassReader.SKIP_DEBUG | ClassReader.SKIP_FRAMES);
-            type.methods.removeIf(method ->
-                    (method.name + method.desc).matches("main\\(\\[Ljava/lang/String;\\)V|lambda\\$main\\$.*"));
+            type.methods.removeIf(
+                    method -> MAIN.matcher(method.name + method.desc).matches());
             type.innerClasses = List.of();
             type.nestMembers = null;
             type.nestHostClass = null;
@@ -129,10 +133,10 @@ final class JarLinks {
         for (String name = user; !name.isEmpty(); name = referrers.getOrDefault(name, "")) {
             path.addFirst(name);
         }
-        String text =
-                "the service uses the class " + forbidden + ", which is neither its own nor in the API of pbft-service."
-                        + " Remove the reference, or move the code that needs it into a class that the service does not use"
-                        + (path.isEmpty() ? "" : ". The path to it is " + String.join(" > ", path));
+        String text = "the service uses the class " + forbidden + ", which is neither its own nor in the API of"
+                + " pbft-service. Remove the reference, or move the code that needs it into a class that"
+                + " the service does not use"
+                + (path.isEmpty() ? "" : ". The path to it is " + String.join(" > ", path));
         return text.replace('/', '.');
     }
 }

@@ -17,11 +17,13 @@ import io.pbft.protocol.service.Command;
 import io.pbft.protocol.service.Query;
 import io.pbft.protocol.service.Service;
 import io.pbft.protocol.service.Timer;
+import io.pbft.protocol.service.Traced;
 import io.pbft.protocol.service.TypedOperations;
 import io.pbft.protocol.service.WorkLimits;
 import io.pbft.replica.Operation;
 import io.pbft.replica.Releases;
 import io.pbft.replica.StateMachine;
+import io.pbft.replica.VersionedService;
 import io.pbft.replica.core.Effect;
 import io.pbft.replica.core.ResultBudget;
 import io.pbft.replica.host.JarMachine;
@@ -35,6 +37,7 @@ import io.pbft.replica.service.TypedService;
 import io.pbft.replica.table.Table;
 import java.time.Duration;
 import java.util.List;
+import java.util.Map;
 import java.util.Set;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
@@ -71,6 +74,11 @@ class PermissionsTest {
         public Bytes query(Operation operation, StateView state) {
             return inner.query(operation, state);
         }
+
+        @Override
+        public List<VersionedService> versionedServices() {
+            return inner.versionedServices();
+        }
     }
 
     static final class Certs extends TypedService {
@@ -98,12 +106,14 @@ class PermissionsTest {
     /** One replica of a cluster at a feature level, whose batches are a second apart. */
     private static final class Host {
         private final OperationRunner runner;
+        private final OperationRunner queries;
         private long seq;
 
         Host(int level, StateMachine machine) {
             MemoryStateStore store = new MemoryStateStore(new MemoryStateStore.Disk());
             ActiveSettings settings = new ActiveSettings(store, ClusterIds.withGeneration(Digest.ZERO, level));
             runner = new OperationRunner(machine, store, settings, failure -> {});
+            queries = new OperationRunner(new QueryMeter(machine), store, settings, failure -> {});
         }
 
         String call(Rights rights, Bytes payload) {
@@ -124,7 +134,7 @@ class PermissionsTest {
         }
 
         String query(Rights rights, Bytes payload) {
-            return runner.query(
+            return queries.query(
                             new Effect.RunQuery(1, 0, seq, seq * 1_000, true, payload, rights, Ownership.NONE, true))
                     .content()
                     .toUtf8();
@@ -281,7 +291,15 @@ class PermissionsTest {
                 named("certs", Guard.over(new Plain())),
                 named("certs", jarOfLevel(6, new Plain())),
                 named("certs", Releases.of("certs", 1, Timers.over(claimsChecks))),
-                named("certs", new Forwarding(new Certs().create())));
+                named("certs", new Forwarding(new Certs().create())),
+                named("certs", new Forwarding(Releases.of("certs", 1, new Certs().create()))),
+                named("certs", jarOfLevel(7, new Forwarding(Services.of(new Plain())))),
+                new Plain() {
+                    @Override
+                    public List<VersionedService> versionedServices() {
+                        return Releases.of("part", 1, new Plain()).versionedServices();
+                    }
+                });
     }
 
     @ParameterizedTest
@@ -291,6 +309,34 @@ class PermissionsTest {
 
         assertThat(host.call(only("certs/Has"), certs(new Certs.Has("a")))).contains("may not use untyped operations");
         assertThat(host.query(only("certs/Has"), certs(new Certs.Has("a")))).contains("may not use untyped operations");
+    }
+
+    @Test
+    void limitedClientCanSendTracedOperations() {
+        StateMachine services = named("certs", new Certs().create());
+        Host host = new Host(7, new Layer() {
+            @Override
+            public StateMachine inner() {
+                return services;
+            }
+
+            @Override
+            public Bytes apply(Operation operation, State state) {
+                return services.apply(
+                        operation.withPayload(Traced.decode(operation.payload()).operation()), state);
+            }
+
+            @Override
+            public Bytes query(Operation operation, StateView state) {
+                return Bytes.EMPTY;
+            }
+        });
+        Bytes has = new Traced(Map.of("traceparent", "1"), certs(new Certs.Has("a"))).encode();
+
+        assertThat(host.call(only("certs/Has"), has)).isEqualTo("false");
+        assertThat(host.call(only("certs/Issue"), has)).contains("may not call Has");
+        assertThat(host.call(only("certs/Has"), new Traced(Map.of(), SECRET).encode()))
+                .contains("untyped");
     }
 
     @Test

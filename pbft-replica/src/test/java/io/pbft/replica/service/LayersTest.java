@@ -181,7 +181,7 @@ class LayersTest {
         Rights other = new Rights(false, List.of(Bytes.utf8("other")));
         Bytes set = Timer.SERVICE.encode(new Timer.Set("t", Duration.ofMillis(1), put("stolen")));
         machine.apply(Operation.of(set).withRights(other), state);
-        assertThat(timer(ASK, 1).failure()).startsWith("[NOT_PERMITTED] client 0 may not use these keys");
+        assertThat(timer(ASK, 1).failure()).isEqualTo("client 0 may not use keys that begin like this one");
         assertThat(value(KEY)).isEmpty();
     }
 

@@ -14,7 +14,7 @@ import org.jspecify.annotations.Nullable;
 @ApiStatus.Internal
 @SuppressWarnings("exports")
 public interface JarHost {
-    /** The state machine of a pinned jar, which calls the jar's code only through {@link Permissions#enforce}. */
+    /** The state machine that hosts a jar, which calls the jar's code only through {@link Permissions#enforce}. */
     interface Machine extends StateMachine {}
 
     /** The jars that the replicated state names. */

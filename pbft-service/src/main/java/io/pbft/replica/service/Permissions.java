@@ -1,8 +1,11 @@
 package io.pbft.replica.service;
 
+import io.pbft.crypto.Bytes;
 import io.pbft.protocol.Rights;
 import io.pbft.protocol.governance.GrantedClients;
+import io.pbft.protocol.service.Traced;
 import io.pbft.replica.Operation;
+import io.pbft.replica.Releases;
 import io.pbft.replica.StateMachine;
 import io.pbft.replica.limits.CallContext;
 import java.util.List;
@@ -21,19 +24,43 @@ public final class Permissions {
      * that is limited to operations, unless the code of pbft will check that limit. This holds for a jar of any feature level.
      */
     public static StateMachine enforce(StateMachine next, Operation operation) {
-        if (operation.rights().equals(Rights.ALL)) {
-            return next;
-        }
         if (isLimited(operation) && !checksOperations(next)) {
             throw new Denial(operation, UNTYPED);
         }
-        return CallContext.current().guardsServices() && !next.checksPermissions() ? Guard.over(next) : next;
+        return guard(next, operation);
     }
 
-    /** Keeps a limited client from the unnamed service, and from the operations that a custom layer around all services adds. */
-    public static void requireNamedService(Operation operation) {
-        if (isLimited(operation) && GrantedClients.reachesUnnamed(operation.payloadView())) {
-            throw new Denial(operation, UNTYPED);
+    /**
+     * Like {@link #enforce}, for the state machine that a replica calls. Only here may an operation of a limited client cross
+     * custom layers, and only if it names a service, so that the client cannot use the operations that such a layer adds.
+     */
+    public static StateMachine enforceOutermost(StateMachine outermost, Operation operation) {
+        if (isLimited(operation)) {
+            Bytes payload = operation.payloadView();
+            StateMachine inner = outermost;
+            while (inner instanceof Layer layer) {
+                inner = layer.inner();
+            }
+            if (!checksOperations(inner)
+                    || GrantedClients.reachesUnnamed(
+                            Traced.is(payload) ? Traced.decode(payload).operation() : payload)) {
+                throw new Denial(operation, UNTYPED);
+            }
+        }
+        return guard(outermost, operation);
+    }
+
+    private static StateMachine guard(StateMachine next, Operation operation) {
+        boolean isNeeded = !operation.rights().equals(Rights.ALL)
+                && CallContext.current().guardsServices()
+                && !next.checksPermissions();
+        return isNeeded ? Guard.over(next) : next;
+    }
+
+    /** Checks a limit to operations for a test kit, which calls a typed service without {@link Services}. */
+    public static void requireOperation(String service, Operation operation, Class<?> type) {
+        if (isLimited(operation)) {
+            requireOperation(withinService(service, operation), type);
         }
     }
 
@@ -61,14 +88,14 @@ public final class Permissions {
         return !operation.rights().operations().isEmpty();
     }
 
-    /** Returns whether a state machine is a typed service, or calls {@link #enforce} again for each service in it. */
+    /** Returns whether a state machine is a typed service, or is code of pbft that calls {@link #enforce} again. */
     private static boolean checksOperations(StateMachine machine) {
         if (machine instanceof Guard || machine instanceof Timers || machine instanceof Bundles) {
             return checksOperations(((Layer) machine).inner());
         }
         return machine instanceof TypedDispatcher
                 || machine instanceof JarHost.Machine
-                || Services.find(machine).isPresent()
-                || !machine.versionedServices().isEmpty();
+                || machine instanceof Services
+                || machine instanceof Releases;
     }
 }

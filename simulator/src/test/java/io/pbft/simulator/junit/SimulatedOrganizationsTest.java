@@ -30,6 +30,11 @@ class SimulatedOrganizationsTest {
     /** Its results depend on the caller, so the replay fails unless it has the same context as the replicas. */
     private final class Caller implements StateMachine {
         @Override
+        public boolean checksPermissions() {
+            return true;
+        }
+
+        @Override
         public Bytes apply(Operation operation, State state) {
             callers.add(query(operation, state).toUtf8());
             return query(operation, state);

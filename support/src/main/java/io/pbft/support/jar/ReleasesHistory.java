@@ -6,6 +6,8 @@ import io.pbft.crypto.Bytes;
 import io.pbft.replica.Operation;
 import io.pbft.replica.StateMachine;
 import io.pbft.replica.VersionedService;
+import io.pbft.replica.service.JarHost;
+import io.pbft.replica.service.Permissions;
 import java.util.Collections;
 import java.util.Comparator;
 import java.util.List;
@@ -14,7 +16,7 @@ import java.util.List;
  * Replays a service with all the {@code Releases} jars that it has run. Each version runs from the oldest jar that contains
  * it, because later jars may have dropped that version or changed its error messages.
  */
-final class ReleasesHistory implements StateMachine {
+final class ReleasesHistory implements JarHost.Machine {
     private final List<StateMachine> oldestFirst;
 
     /** @param builds state machines with one {@code Releases} each */
@@ -48,12 +50,12 @@ final class ReleasesHistory implements StateMachine {
 
     @Override
     public Bytes apply(Operation operation, State state) {
-        return activeBuild(state).apply(operation, state);
+        return Permissions.enforce(activeBuild(state), operation).apply(operation, state);
     }
 
     @Override
     public Bytes query(Operation operation, StateView state) {
-        return activeBuild(state).query(operation, state);
+        return Permissions.enforce(activeBuild(state), operation).query(operation, state);
     }
 
     @Override

@@ -326,7 +326,9 @@ final class Tidy {
             report.found(1, "the module " + source.module() + " has no place in the order of modules");
             return;
         }
-        if (!source.isIn(BASE + allowed.get(0))) {
+        // The API of the state has kept its package, because stored jars link to it.
+        boolean isStateApi = source.module().equals("pbft-service") && source.isIn(BASE + "checkpoint");
+        if (!source.isIn(BASE + allowed.get(0)) && !isStateApi) {
             report.found(1, "a file of " + source.module() + " belongs into the package " + BASE + allowed.get(0));
         }
         Matcher matcher = OURS.matcher(source.code());

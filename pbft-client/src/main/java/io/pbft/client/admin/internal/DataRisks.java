@@ -9,6 +9,7 @@ import io.pbft.protocol.membership.FeatureLevel;
 import io.pbft.protocol.membership.JarRules;
 import io.pbft.protocol.membership.Registration;
 import io.pbft.protocol.membership.ReplicaSummary;
+import io.pbft.protocol.membership.ServiceReport;
 import io.pbft.protocol.membership.ServiceReport.Entry;
 import io.pbft.protocol.service.rules.JarBehavior;
 import java.time.Duration;
@@ -18,21 +19,17 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.OptionalInt;
-import java.util.Set;
 import java.util.function.Consumer;
 import java.util.function.Function;
 import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Finds the administrative changes that can lose data or access to it, for both the command and the library. Each risk rests on the replicas'
- * reports, which a faulty replica can falsify, so callers must let the user accept it.
+ * Finds the administrative changes that can lose data or access to it, for both the command and the library. Each risk
+ * rests on the replicas' reports, which a faulty replica can falsify, so callers must let the user accept it.
  */
 public final class DataRisks {
     private static final Duration CATCH_UP_TIMEOUT = Duration.ofSeconds(3);
-
-    /** The services of {@code pbft replica}. Any other list belongs to an embedded replica or includes an unpinned jar. */
-    private static final Set<String> BUILT_IN_SERVICES = Set.of("", "etcd", "guest", "zookeeper");
 
     private final AdminConnection connection;
 
@@ -70,15 +67,11 @@ public final class DataRisks {
             return List.of();
         }
         JarChanges replicas = new JarChanges(connection);
-        long hosts = replicas.reports().stream()
-                .filter(report -> !Set.copyOf(report.classPath()).equals(BUILT_IN_SERVICES))
-                .count();
+        long hosts =
+                replicas.reports().stream().filter(ServiceReport::hasEmbedded).count();
+        ClusterConfig cluster = connection.activeConfig(connection.eraStatus());
         if (Feature.GUARDED_SERVICES.isActiveAt(replicas.featureLevel())
-                || hosts
-                        < connection
-                                .activeConfig(connection.eraStatus())
-                                .quorum()
-                                .weak()) {
+                || hosts < cluster.quorum().weak()) {
             return List.of();
         }
         List<Integer> restricted = connection.readRegistry().clients().stream()
@@ -89,11 +82,10 @@ public final class DataRisks {
                 .toList();
         return restricted.isEmpty()
                 ? List.of()
-                : List.of(
-                        "Feature level 7 enforces --read-only and --prefix in embedded services and unpinned jars, so"
-                                + " operations of the restricted clients " + restricted
-                                + " may start to fail. If a service interprets"
-                                + " the permissions itself, first let it override StateMachine.checksPermissions on all replicas.");
+                : List.of("Feature level 7 enforces --read-only and --prefix in embedded services and unpinned jars, so"
+                        + " operations of the restricted clients " + restricted
+                        + " may start to fail. If a service interprets the permissions itself, first let it"
+                        + " override StateMachine.checksPermissions on all replicas.");
     }
 
     /** Returns the IDs of the replicas that a proposal removes. */

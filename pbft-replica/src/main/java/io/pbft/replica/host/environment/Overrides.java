@@ -6,8 +6,8 @@ import java.io.PrintWriter;
 import java.util.Locale;
 
 /**
- * The substitutes of methods that a jar's subclass may override, from feature level 7 on. Each calls the override if there is one,
- * and otherwise behaves like the JDK with {@link FixedDefaults}. Only rewritten classes call these methods.
+ * The substitutes of methods that a jar's subclass may override, from feature level 7 on. Each calls the override if there is
+ * one, and otherwise behaves like the JDK with {@link FixedDefaults}. Only rewritten classes call these methods.
  */
 public final class Overrides {
     private static final Class<?>[] PLAIN = {String.class, Object[].class};
