@@ -5,7 +5,6 @@ import io.pbft.checkpoint.StateView;
 import io.pbft.client.ClientConfig;
 import io.pbft.client.PbftClient;
 import io.pbft.client.ReadMode;
-import io.pbft.client.SimulatedConnections;
 import io.pbft.crypto.Bytes;
 import io.pbft.protocol.ClusterConfig;
 import io.pbft.protocol.Limits;

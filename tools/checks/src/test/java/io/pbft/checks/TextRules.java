@@ -18,13 +18,17 @@ final class TextRules {
             + "|registry\\.npmjs|pypi\\.org)\\b"
             + "|<(?:pluginR|r)epository>|<mirrors?>|https?://(?:localhost|[\\d.]+)(?::\\d+)?/(?:maven|repo)");
 
+    /** Matches the start of a repository that is a directory, such as the starter's {@code lib}, and so names no registry. */
+    private static final Pattern DIRECTORY_REPOSITORY =
+            Pattern.compile("<(?:repository|mirrors)>(?=(?:[^<]*<(?!url>)){0,8}[^<]*<url>(?:\\$\\{project\\.baseUri}|%s<))");
+
     private static final Pattern TICKET = Pattern.compile("(?i)\\bissue #?\\d+\\b");
 
     private TextRules() {}
 
     static List<Tidy.Finding> check(String path, String text) {
         List<Tidy.Finding> findings = new ArrayList<>();
-        String[] lines = text.split("\n", -1);
+        String[] lines = DIRECTORY_REPOSITORY.matcher(text).replaceAll("").split("\n", -1);
         for (int i = 0; i < lines.length; i++) {
             find(MACHINE_PATH, "machine-path", path, i + 1, lines[i], findings);
             find(REGISTRY, "registry", path, i + 1, lines[i], findings);

@@ -1,5 +1,8 @@
-package io.pbft.client;
+package io.pbft.simulator;
 
+import io.pbft.client.ClientConfig;
+import io.pbft.client.PbftClient;
+import java.lang.reflect.Method;
 import io.pbft.client.runtime.ClientClock;
 import io.pbft.client.runtime.Network;
 import io.pbft.client.runtime.TickTimer;
@@ -65,7 +68,13 @@ public final class SimulatedConnections implements Network, SimNetwork.Endpoint 
     }
 
     public PbftClient connect(ClientConfig config) {
-        return PbftClient.connect(config.withCallbacks(Runnable::run), this);
+        try {
+            Method connect = PbftClient.class.getDeclaredMethod("connect", ClientConfig.class, Network.class);
+            connect.setAccessible(true);
+            return (PbftClient) connect.invoke(null, config.withCallbacks(Runnable::run), this);
+        } catch (ReflectiveOperationException e) {
+            throw new IllegalStateException("cannot connect the client to the simulated network", e);
+        }
     }
 
     /** Opens or breaks the connection to a replica. A broken connection loses its queued frames. */
