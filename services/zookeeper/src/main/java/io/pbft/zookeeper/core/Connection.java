@@ -14,7 +14,10 @@ final class Connection {
     /** Reading from a connection stops while it has this many outstanding requests. */
     static final int REQUESTS_MAX = 1_000;
 
-    /** Reading never stops for outstanding requests of at most this size. {@link #REQUESTS_MAX} requests exceed it. */
+    /** Without a lease, reading stops after this many frames, because the front end later answers all of them at once. */
+    static final int DEFERRED_FRAMES_MAX = 16;
+
+    /** With a lease, reading never stops for requests of at most this size. {@link #REQUESTS_MAX} requests exceed it. */
     static final int LIGHT_LOAD_BYTES = 16 << 10;
 
     /** The memory of a request's objects, without its frame. */

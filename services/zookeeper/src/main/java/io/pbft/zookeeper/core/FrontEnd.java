@@ -147,7 +147,9 @@ public final class FrontEnd {
         if (from == null) {
             return false;
         }
-        from.paused = from.isFull() || from.isHeavyLoad(writes.pipelineBytesMax(deferredBytes));
+        from.paused = from.isFull()
+ || (!gate.isOpen() && from.deferredFrames.size() >= Connection.DEFERRED_FRAMES_MAX)
+ || from.isHeavyLoad(writes.pipelineBytesMax(deferredBytes));
         return from.paused;
     }
 

@@ -97,6 +97,21 @@ class PausedWriterTest {
         assertThat(takePingReplies()).isOne();
     }
 
+    /** Each request could read a large node, and the replies would exceed the buffer limit together. */
+    @Test
+    void fewRequestsAreReadWithoutALease() {
+        driver.delayWrites = true;
+        driver.advance(30_000);
+        while (!driver.frontEnd.decidePause(writer)) {
+            driver.deliver(writer, driver.request(Opcodes.PING));
+        }
+
+        driver.delayWrites = false;
+        driver.advance(400);
+        assertThat(takePingReplies()).isEqualTo(Connection.DEFERRED_FRAMES_MAX);
+        assertThat(driver.frontEnd.decidePause(writer)).isFalse();
+    }
+
     @Test
     void silentWriterExpiresOneTimeoutAfterItsWritesHaveExecuted() {
         writeUntilPaused(writer, 100_000);
