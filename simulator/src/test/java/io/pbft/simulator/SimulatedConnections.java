@@ -2,7 +2,6 @@ package io.pbft.simulator;
 
 import io.pbft.client.ClientConfig;
 import io.pbft.client.PbftClient;
-import java.lang.reflect.Method;
 import io.pbft.client.runtime.ClientClock;
 import io.pbft.client.runtime.Network;
 import io.pbft.client.runtime.TickTimer;
@@ -18,6 +17,7 @@ import io.pbft.simulator.node.World;
 import io.pbft.simulator.world.InFlightMessage;
 import io.pbft.simulator.world.SimNetwork;
 import java.lang.reflect.InvocationHandler;
+import java.lang.reflect.Method;
 import java.lang.reflect.Proxy;
 import java.util.ArrayDeque;
 import java.util.ArrayList;

@@ -19,8 +19,8 @@ final class TextRules {
             + "|<(?:pluginR|r)epository>|<mirrors?>|https?://(?:localhost|[\\d.]+)(?::\\d+)?/(?:maven|repo)");
 
     /** Matches the start of a repository that is a directory, such as the starter's {@code lib}, and so names no registry. */
-    private static final Pattern DIRECTORY_REPOSITORY =
-            Pattern.compile("<(?:repository|mirrors)>(?=(?:[^<]*<(?!url>)){0,8}[^<]*<url>(?:\\$\\{project\\.baseUri}|%s<))");
+    private static final Pattern DIRECTORY_REPOSITORY = Pattern.compile(
+            "<(?:repository|mirrors)>(?=(?:[^<]*<(?!url>)){0,8}[^<]*<url>(?:\\$\\{project\\.baseUri}|%s<))");
 
     private static final Pattern TICKET = Pattern.compile("(?i)\\bissue #?\\d+\\b");
 

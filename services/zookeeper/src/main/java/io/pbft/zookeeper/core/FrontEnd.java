@@ -148,8 +148,8 @@ public final class FrontEnd {
             return false;
         }
         from.paused = from.isFull()
- || (!gate.isOpen() && from.deferredFrames.size() >= Connection.DEFERRED_FRAMES_MAX)
- || from.isHeavyLoad(writes.pipelineBytesMax(deferredBytes));
+                || (!gate.isOpen() && from.deferredFrames.size() >= Connection.DEFERRED_FRAMES_MAX)
+                || from.isHeavyLoad(writes.pipelineBytesMax(deferredBytes));
         return from.paused;
     }
 
