@@ -49,7 +49,7 @@ final class ShopCluster implements AutoCloseable {
         Path genesis = save(
                 "genesis",
                 with(
-                        sources,
+                        sources.isEmpty() ? List.of("--services=embedded") : sources,
                         "genesis",
                         "build",
                         "--accept-risks",

@@ -52,7 +52,7 @@ class GrantCommandsTest {
         List<Path> genesis = orgs.found(
                 FourFounders.NAMES,
                 FreePorts.reserveOn("127.0.0.1", 4),
-                "--threshold 2 --accept-risks --parameter ledger=1");
+                "--threshold 2 --services embedded --accept-risks --parameter ledger=1");
         orgs.run("shop", "genesis install", genesis);
         for (int id = 0; id < 4; id++) {
             Services services = Services.of(new KvStateMachine())

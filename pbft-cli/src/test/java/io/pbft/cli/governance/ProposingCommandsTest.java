@@ -84,7 +84,7 @@ class ProposingCommandsTest {
         pass("service enable guest");
         pass("client quota 0 1KiB");
         assertThat(orgs.run("acme", "config"))
-                .contains("limit: 1073741824 bytes", "disabled services: none", "owned by acme");
+                .contains("limit: 1073741824 bytes", "disabled services: zookeeper, etcd", "owned by acme");
         assertThat(orgs.run("acme", "limit none --propose", orgs.newMail())).contains("1,073,741,824 bytes");
         assertThat(orgs.run("acme", "client quota 0 none --propose", orgs.newMail()))
                 .contains("\"shop\"", "1,024 bytes");
