@@ -1,24 +1,20 @@
 package io.pbft.audit.determinism;
 
 import io.pbft.checkpoint.durable.LmdbStateStore;
+import io.pbft.checkpoint.durable.TemporaryState;
 import io.pbft.checkpoint.io.Directories;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.Map;
-import java.util.Set;
-import java.util.concurrent.BlockingQueue;
-import java.util.concurrent.CancellationException;
-import java.util.concurrent.LinkedBlockingQueue;
 import java.util.stream.Stream;
 
 /** A temporary copy of a closed state, for a trial whose writes need not fit into the heap. */
 public final class StateCopy implements AutoCloseable {
     private static final int BATCHES_PER_CHECKPOINT = 16;
 
-    private final BlockingQueue<Runnable> callbacks = new LinkedBlockingQueue<>();
     private final Path directory;
-    private final LmdbStateStore store;
+    private final TemporaryState state;
     private long batches;
 
     /** Creates the copy next to the original, and replaces any copy that a halted JVM has left there. */
@@ -32,35 +28,23 @@ public final class StateCopy implements AutoCloseable {
                 Files.copy(file, directory.resolve(original.relativize(file)));
             }
         }
-        store = LmdbStateStore.open(directory, callbacks::add, failure -> {
-            throw failure;
-        });
+        state = new TemporaryState(directory);
     }
 
     public LmdbStateStore store() {
-        return store;
+        return state.store();
     }
 
     /** Periodically moves the buffered writes to the disk. */
     public void afterBatch() {
-        if (++batches % BATCHES_PER_CHECKPOINT != 0) {
-            return;
-        }
-        long seq = store.durableSeq() + 1;
-        store.takeCheckpoint(seq, Map.of(), root -> store.markStable(seq, Set.of()));
-        try {
-            while (store.durableSeq() < seq) {
-                callbacks.take().run();
-            }
-        } catch (InterruptedException e) {
-            Thread.currentThread().interrupt();
-            throw new CancellationException("interrupted while writing the temporary state");
+        if (++batches % BATCHES_PER_CHECKPOINT == 0) {
+            state.checkpoint(store().durableSeq() + 1, Map.of());
         }
     }
 
     @Override
     public void close() throws IOException {
-        store.close();
+        state.close();
         Directories.delete(directory);
     }
 }

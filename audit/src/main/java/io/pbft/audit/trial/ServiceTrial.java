@@ -8,6 +8,7 @@ import io.pbft.audit.determinism.Workload;
 import io.pbft.checkpoint.State;
 import io.pbft.checkpoint.StorageFailure;
 import io.pbft.checkpoint.durable.LmdbStateStore;
+import io.pbft.checkpoint.durable.TemporaryState;
 import io.pbft.crypto.Bytes;
 import io.pbft.crypto.Digest;
 import io.pbft.protocol.ClusterConfig;
@@ -32,6 +33,7 @@ import io.pbft.replica.service.ServiceProvider;
 import io.pbft.replica.table.IndexChange;
 import io.pbft.replica.table.TableProgress;
 import io.pbft.support.text.Literal;
+import io.pbft.support.text.PhaseReporter;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -54,6 +56,7 @@ public final class ServiceTrial {
     private final ClusterConfig cluster;
     private final Path directory;
     private final TrialReport report;
+    private final PhaseReporter phases;
     private final ObjectNode json;
     private final int version;
 
@@ -85,12 +88,18 @@ public final class ServiceTrial {
     }
 
     public ServiceTrial(
-            CandidateJar jar, ServiceBuild build, ClusterConfig cluster, Path directory, TrialReport report) {
+            CandidateJar jar,
+            ServiceBuild build,
+            ClusterConfig cluster,
+            Path directory,
+            TrialReport report,
+            PhaseReporter phases) {
         this.jar = jar;
         this.build = build;
         this.cluster = cluster;
         this.directory = directory;
         this.report = report;
+        this.phases = phases;
         this.version = build.versions().get(build.versions().size() - 1);
         this.json = report.json()
                 .withArray("services")
@@ -107,6 +116,7 @@ public final class ServiceTrial {
                 .findFirst()
                 .ifPresent(need -> report.line("  needs", need));
         try {
+            phases.start("activating the jar");
             Run first = activateAndQuery();
             if (reportMigration(first)) {
                 Run second = activateAndQuery();
@@ -142,14 +152,9 @@ public final class ServiceTrial {
         return featureLevel;
     }
 
-    private LmdbStateStore openState() {
-        return LmdbStateStore.open(directory, Runnable::run, failure -> {
-            throw failure;
-        });
-    }
-
     private Run activateAndQuery() {
-        try (LmdbStateStore store = openState()) {
+        try (TemporaryState state = new TemporaryState(directory)) {
+            LmdbStateStore store = state.store();
             StateMachine machine = jar.newMachine(cluster);
             ActivationTrial trial = new ActivationTrial(cluster, store, machine);
             featureLevel = trial.featureLevel();
@@ -273,6 +278,7 @@ public final class ServiceTrial {
     }
 
     private JvmComparison compareJvms(Run run) throws InterruptedException {
+        phases.start("comparing two JVMs");
         Workload workload = new Workload(
                 cluster.clusterId(),
                 run.organizations(),
@@ -316,6 +322,7 @@ public final class ServiceTrial {
             report.warn(build.name() + ": the waiting timers are unchecked until the comparison of JVMs passes");
             return;
         }
+        phases.start("firing the waiting timers");
         WaitingTimers timers = new WaitingTimers();
         try (StateCopy copy = new StateCopy(directory)) {
             ActivationTrial trial = new ActivationTrial(cluster, copy.store(), jar.newMachine(cluster));
@@ -332,6 +339,7 @@ public final class ServiceTrial {
 
     /** Activates a pinned jar once more, and returns the answers to the queries after its background work. */
     private List<Answer> finishUpgrade(Run first, boolean compared, long pauseMillisMax) throws IOException {
+        phases.start("building indexes and converting rows");
         try (StateCopy copy = new StateCopy(directory)) {
             ActivationTrial trial = new ActivationTrial(cluster, copy.store(), jar.newMachine(cluster));
             Usage migration = trial.activate(jar.pinned().orElseThrow().version(), jar.limits())
@@ -370,6 +378,7 @@ public final class ServiceTrial {
     }
 
     private void reportData(State state) {
+        phases.start("reading all rows and timers");
         List<TableProgress> tables = TableProgress.read(state, build.name());
         tables.stream()
                 .filter(table -> table.failedRows() > 0)
@@ -395,6 +404,7 @@ public final class ServiceTrial {
 
     /** Runs the samples and their timers once more, and reports how close they come to the limits. */
     private void reportWork(ActivationTrial trial, StateCopy copy, Usage migration) {
+        phases.start("measuring the work of the samples");
         WorkLimits limits = trial.limits(build.name()).orElse(null);
         if (limits == null) {
             report.line("  work", "unlimited, because the cluster lacks feature level 4");
@@ -455,8 +465,8 @@ public final class ServiceTrial {
         String first = describe(failed.get(0).failure().orElseThrow());
         queries.put("firstFailure", first);
         report.line("", "first failure: " + first);
-        try (LmdbStateStore store = openState()) {
-            ActivationTrial before = new ActivationTrial(cluster, store, jar.newMachine(cluster));
+        try (TemporaryState state = new TemporaryState(directory)) {
+            ActivationTrial before = new ActivationTrial(cluster, state.store(), jar.newMachine(cluster));
             failed.stream()
                     .filter(answer -> isDefect(answer.failure().orElseThrow())
                             || before.query(answer.query()).failure().isEmpty())

@@ -117,6 +117,10 @@ final class KeyIndex {
         }
     }
 
+    boolean hasNestedGroups() {
+        return hasNestedGroups;
+    }
+
     /** Returns the approximate number of pages that writing a key changes. A long key has a record for each part. */
     static int estimatePagesChanged(Bytes key) {
         return LongKeys.isLong(key) ? 2 + key.size() / LongKeys.PREFIX_BYTES : 1;

@@ -35,8 +35,10 @@ import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.Executor;
 import java.util.concurrent.locks.ReentrantLock;
+import java.util.function.BiPredicate;
 import java.util.function.BooleanSupplier;
 import java.util.function.Consumer;
+import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 import org.lmdbjava.LmdbException;
 import org.lmdbjava.Txn;
@@ -154,18 +156,46 @@ public final class LmdbStateStore implements StateStore {
                 directory, INITIAL_MAP_BYTES, new TransactionLimit(TRANSACTION_BYTES, () -> {}), callbacks, onFailure);
     }
 
+    /**
+     * Opens a state that the same command has just written and closed. Unlike {@link #open}, it does not check the whole
+     * file first. Each read still verifies the checksums of its records.
+     *
+     * @param callbacks also runs a task that throws the failure of a checkpoint
+     */
+    static LmdbStateStore reopen(Path directory, Executor callbacks) {
+        return open(
+                directory,
+                INITIAL_MAP_BYTES,
+                new TransactionLimit(TRANSACTION_BYTES, () -> {}),
+                null,
+                callbacks,
+                failure -> {
+                    throw failure;
+                });
+    }
+
     static LmdbStateStore open(
             Path directory,
             long mapBytes,
             TransactionLimit part,
             Executor callbacks,
             Consumer<StorageFailure> onFailure) {
-        StateFileCheck check = new StateFileCheck();
+        return open(directory, mapBytes, part, new StateFileCheck(), callbacks, onFailure);
+    }
+
+    private static LmdbStateStore open(
+            Path directory,
+            long mapBytes,
+            TransactionLimit part,
+            @Nullable StateFileCheck check,
+            Executor callbacks,
+            Consumer<StorageFailure> onFailure) {
         LmdbEnvironment env =
                 LmdbEnvironment.open(directory(directory), "the state", mapBytes, StateTables.TABLES_MAX, check);
         try {
-            LmdbStateStore store =
-                    new LmdbStateStore(StateFileSetup.prepare(env, check, part), part, callbacks, onFailure);
+            StateTables.Databases databases =
+                    check == null ? StateTables.Databases.open(env) : StateFileSetup.prepare(env, check, part);
+            LmdbStateStore store = new LmdbStateStore(databases, part, callbacks, onFailure);
             store.writer.start();
             return store;
         } catch (RuntimeException e) {
@@ -361,12 +391,20 @@ public final class LmdbStateStore implements StateStore {
     @Override
     public List<StateView.Entry> systemEntries() {
         List<StateView.Entry> entries = new ArrayList<>();
-        Bytes prefix = StateTree.prefixedKey(StateTree.SYSTEM_KEYSPACE, Bytes.EMPTY);
-        currentReader.scan(
-                prefix,
-                prefix,
-                (key, value) -> entries.add(new StateView.Entry(StateTree.stripKeyspace(key), value.get())));
+        scanDurable(true, Bytes.EMPTY, (key, value) -> entries.add(new StateView.Entry(key, value.get())));
         return entries;
+    }
+
+    /**
+     * Passes the keys of one keyspace of the last durable checkpoint to {@code sink}, from {@code first} on, until it
+     * returns false. A value is read only on demand.
+     */
+    public void scanDurable(boolean system, Bytes first, BiPredicate<Bytes, Supplier<Bytes>> sink) {
+        byte keyspace = system ? StateTree.SYSTEM_KEYSPACE : StateTree.APPLICATION_KEYSPACE;
+        currentReader.scan(
+                StateTree.prefixedKey(keyspace, Bytes.EMPTY),
+                StateTree.prefixedKey(keyspace, first),
+                (key, value) -> sink.test(StateTree.stripKeyspace(key), value));
     }
 
     @Override

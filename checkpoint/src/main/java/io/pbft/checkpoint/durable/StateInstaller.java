@@ -43,6 +43,9 @@ final class StateInstaller {
     /** The address space reserved for a switch, as a multiple of the space in use when it starts. */
     private static final int SWITCH_MAP_FACTOR = 4;
 
+    /** The space that an appended record of the key index needs besides its key. Such records share their pages. */
+    private static final int APPENDED_RECORD_BYTES = 16;
+
     /** The temporary file for sorting the changes of the key index. */
     static final String SORT_FILE = "transfer.sort";
 
@@ -206,7 +209,11 @@ final class StateInstaller {
         keys.forEach((key, record) -> {
             completeWorkUnit();
             tables.keyIndex().write(parts.txn(), key, record, append);
-            parts.countWriteAndMaybeCommit(KeyIndex.estimatePagesChanged(key), 0);
+            if (append && !tables.keyIndex().hasNestedGroups()) {
+                parts.countWriteAndMaybeCommit(0, APPENDED_RECORD_BYTES + key.size());
+            } else {
+                parts.countWriteAndMaybeCommit(KeyIndex.estimatePagesChanged(key), 0);
+            }
         });
     }
 

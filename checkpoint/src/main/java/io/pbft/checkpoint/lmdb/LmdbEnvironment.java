@@ -87,15 +87,17 @@ public final class LmdbEnvironment implements AutoCloseable {
      *
      * @param label the name to use in messages, for example "the state"
      * @param mapBytes the initial address space, which consumes neither memory nor disk space
-     * @param values verifies every record before LMDB opens the file
+     * @param values verifies every record before LMDB opens the file. If it is null, the file is not checked
      * @throws StorageFailure if the environment cannot be opened or is corrupt
      */
     public static LmdbEnvironment open(
-            Path dir, String label, long mapBytes, int databases, LmdbFileCheck.RecordCheck values) {
+            Path dir, String label, long mapBytes, int databases, LmdbFileCheck.@Nullable RecordCheck values) {
         LmdbLibrary.requireLoaded(label + " " + dir.toAbsolutePath());
         DirectoryLock lock = DirectoryLock.acquire(dir, label);
         try {
-            checkPages(dir, label, values);
+            if (values != null) {
+                checkPages(dir, label, values);
+            }
             return openForWriting(dir, label, lock, mapBytes, databases);
         } catch (LmdbException | IOException e) {
             lock.close();

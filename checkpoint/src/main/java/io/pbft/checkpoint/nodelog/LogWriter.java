@@ -54,6 +54,11 @@ public final class LogWriter {
         return new NodeRef(address, node.oldestBlockGivenBase(address), node.entryCount(), digest);
     }
 
+    /** Appends the value of an entry if it is too large for the leaf, and returns the entry with its address. */
+    EncodedLeafEntry appendValueIfLarge(EncodedLeafEntry item, Bytes value) {
+        return item.isLargeValue() ? item.withValueAddress(appendValue(value, item.valueDigest())) : item;
+    }
+
     /** Appends a large value and returns its address. */
     long appendValue(Bytes value, Digest digest) {
         byte[] payload = value.toByteArray();

@@ -210,12 +210,8 @@ public final class TreeUpdate {
         if (!item.isLargeValue() && item.encoded().equals(items.get(index).encoded())) {
             return false;
         }
-        items.set(index, appendValueIfLarge(item, value));
+        items.set(index, log.appendValueIfLarge(item, value));
         return true;
-    }
-
-    private EncodedLeafEntry appendValueIfLarge(EncodedLeafEntry item, Bytes value) {
-        return item.isLargeValue() ? item.withValueAddress(log.appendValue(value, item.valueDigest())) : item;
     }
 
     /** Moves the old large values that are not about to change, and returns whether there were any. */
@@ -235,7 +231,7 @@ public final class TreeUpdate {
                         item.valueDigest(),
                         item.key().compact()));
             } else {
-                items.set(i, appendValueIfLarge(item, value));
+                items.set(i, log.appendValueIfLarge(item, value));
                 moved = true;
             }
         }
@@ -260,7 +256,7 @@ public final class TreeUpdate {
                 merged.add(items.get(next++));
             }
             Bytes value = Objects.requireNonNull(change.value());
-            merged.add(appendValueIfLarge(EncodedLeafEntry.of(change.key(), value), value));
+            merged.add(log.appendValueIfLarge(EncodedLeafEntry.of(change.key(), value), value));
             keyListener.onKeyAdded(change.key());
         }
         merged.addAll(items.subList(next, items.size()));

@@ -1,7 +1,6 @@
 package io.pbft.checkpoint.tree;
 
 import io.pbft.crypto.Bytes;
-import io.pbft.crypto.Digest;
 
 /**
  * An entry in one of the state's two keyspaces.
@@ -16,10 +15,5 @@ public record StateEntry(boolean system, Bytes key, Bytes value) {
     /** Returns the key with its keyspace prefix. */
     Bytes prefixedKey() {
         return StateTree.prefixedKey(system ? StateTree.SYSTEM_KEYSPACE : StateTree.APPLICATION_KEYSPACE, key);
-    }
-
-    /** Returns the key hash, by which the tree orders entries. */
-    Bytes keyHash() {
-        return Digest.of(prefixedKey()).toBytes();
     }
 }

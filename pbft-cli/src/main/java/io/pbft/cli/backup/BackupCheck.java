@@ -34,7 +34,7 @@ import java.util.Optional;
 
 /**
  * Reads a complete backup and verifies it against the signed checkpoint, for {@code pbft verify} and {@code pbft
- * restore}.
+ * export}.
  */
 public final class BackupCheck {
     private static final int MAGIC_BYTES = 8;
@@ -102,15 +102,12 @@ public final class BackupCheck {
             BackupFile.Header head = BackupFile.readHeader(in);
             JournalPlan plan = JournalPlan.verify(head, known, options);
             JournalReplay replay = new JournalReplay(plan, options, err);
-            ProgressReporter progress = new ProgressReporter(err, activity, head.entryCount());
-            BackupFile.EntrySummary[] totals = new BackupFile.EntrySummary[1];
             List<StateView.Entry> settings = new ArrayList<>();
-            replay.run(
-                    entries -> totals[0] = BackupFile.readEntries(in, head, progress, entries), workParent, entry -> {
-                        collectSettings(entry, settings);
-                        sink.accept(entry);
-                    });
-            return new VerifiedBackup(plan, totals[0], settings, replay.warnings());
+            BackupFile.EntrySummary totals = replay.run(in, activity, workParent, entry -> {
+                collectSettings(entry, settings);
+                sink.accept(entry);
+            });
+            return new VerifiedBackup(plan, totals, settings, replay.warnings());
         }
     }
 

@@ -3,6 +3,7 @@ package io.pbft.cli.backup;
 import io.pbft.checkpoint.State;
 import io.pbft.checkpoint.StorageFailure;
 import io.pbft.checkpoint.durable.LmdbStateStore;
+import io.pbft.checkpoint.durable.TemporaryState;
 import io.pbft.checkpoint.io.CopyOnWrite;
 import io.pbft.checkpoint.journal.JournalEntry;
 import io.pbft.checkpoint.journal.SegmentJournal;
@@ -37,7 +38,6 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
-import java.util.Set;
 import java.util.TreeMap;
 import java.util.concurrent.Executor;
 import java.util.concurrent.LinkedBlockingQueue;
@@ -62,31 +62,52 @@ public final class ClusterRestorer implements AutoCloseable {
     private final Path directory;
     private final ClusterConfig cluster;
     private final CallbackExecutor completions = new CallbackExecutor();
-    private final LmdbStateStore store;
+    private final TemporaryState state;
     private final Map<Bytes, Optional<Bytes>> copiedEntries = new TreeMap<>();
+    private final List<Bytes> oldSystemKeys = new ArrayList<>();
     private @Nullable StoredSettings settings;
-    private long checkpointCount;
     private long bytesSinceCheckpoint;
 
-    /** Starts a restore into {@code directory}, whose replica directories must contain keys but no data. */
+    /** Starts with an empty state in {@code directory}, whose replica directories must contain keys but no data. */
     public ClusterRestorer(Path directory, ClusterConfig cluster) {
+        this(directory, cluster, createEmptyState(ReplicaFolder.of(directory, 0).path()));
+    }
+
+    private ClusterRestorer(Path directory, ClusterConfig cluster, TemporaryState state) {
         this.directory = directory;
         this.cluster = cluster;
-        this.store = LmdbStateStore.open(replicaDirectory(0).path(), completions, completions::onFailure);
+        this.state = state;
+    }
+
+    private static TemporaryState createEmptyState(Path replica) {
+        LmdbStateStore.open(replica, Runnable::run, failure -> {}).close();
+        return new TemporaryState(replica);
+    }
+
+    /** Starts with the state of a backup, which it moves from {@code loaded} to the first replica. */
+    static ClusterRestorer ofLoadedState(Path loaded, Path directory, ClusterConfig cluster) throws IOException {
+        ReplicaFolder first = ReplicaFolder.of(directory, 0);
+        DurableFiles.rename(new ReplicaFolder(loaded).state(), first.state());
+        ClusterRestorer restorer = new ClusterRestorer(directory, cluster, new TemporaryState(first.path()));
+        restorer.state.store().scanDurable(true, Bytes.EMPTY, (key, value) -> {
+            restorer.addEntry(new StateEntry(true, key, value.get()));
+            return restorer.oldSystemKeys.add(key);
+        });
+        return restorer;
     }
 
     private ReplicaFolder replicaDirectory(int id) {
         return ReplicaFolder.of(directory, id);
     }
 
-    /** Copies an entry of the backup, or skips it if it belongs to the old cluster. */
+    /** Copies an entry, or skips it if it belongs to the old cluster. */
     public void addEntry(StateEntry entry) {
         if (!entry.system()) {
-            store.state().put(entry.key(), entry.value());
+            state().put(entry.key(), entry.value());
             bytesSinceCheckpoint += entry.key().size() + entry.value().size();
             if (bytesSinceCheckpoint >= BYTES_PER_CHECKPOINT) {
-                completions.await();
-                startCheckpoint(++checkpointCount, Map.of());
+                bytesSinceCheckpoint = 0;
+                state.checkpoint(state.store().durableSeq() + 1, Map.of());
             }
         } else if (SystemEntry.of(entry.key()).successor() == SystemEntry.Successor.COPIED_ALSO_BY_RESTORE) {
             copiedEntries.put(entry.key(), Optional.of(entry.value()));
@@ -104,16 +125,7 @@ public final class ClusterRestorer implements AutoCloseable {
 
     /** Returns the application's entries that have been copied so far, for a few changes before {@link #finish}. */
     public State state() {
-        return store.state();
-    }
-
-    private void startCheckpoint(long seq, Map<Bytes, Optional<Bytes>> system) {
-        bytesSinceCheckpoint = 0;
-        completions.expectCallback();
-        store.takeCheckpoint(seq, system, root -> {
-            store.markStable(seq, Set.of());
-            completions.markCompleted();
-        });
+        return state.store().state();
     }
 
     /**
@@ -125,18 +137,18 @@ public final class ClusterRestorer implements AutoCloseable {
     public long finish(long former) throws IOException {
         long interval = cluster.parameters().checkpointInterval();
         long unused = Predecessor.firstUnusedSeq(System.currentTimeMillis());
-        long begins = (Math.max(Math.max(former, checkpointCount + 1), unused) + interval - 1) / interval * interval;
-        completions.await();
+        long begins = (Math.max(Math.max(former, state.store().durableSeq() + 1), unused) + interval - 1)
+                / interval
+                * interval;
         Map<Bytes, Optional<Bytes>> system =
                 InitialSystemEntries.entries(GenesisRegistry.of(cluster), Bytes.wrap(new byte[Long.BYTES]));
         system.putAll(copiedEntries);
         if (settings != null) {
             system.put(StoredSettings.KEY, Optional.of(settings.encode()));
         }
-        startCheckpoint(begins, system);
-        completions.await();
-        Digest root = store.durableRoot();
-        store.close();
+        oldSystemKeys.forEach(key -> system.putIfAbsent(key, Optional.empty()));
+        Digest root = state.checkpoint(begins, system);
+        state.close();
         for (int id = 1; id < cluster.replicas().size(); id++) {
             copy(
                     replicaDirectory(0).state().resolve("data.mdb"),
@@ -198,7 +210,7 @@ public final class ClusterRestorer implements AutoCloseable {
     /** Idempotent. */
     @Override
     public void close() {
-        store.close();
+        state.close();
     }
 
     /** Runs storage callbacks on the calling thread. */

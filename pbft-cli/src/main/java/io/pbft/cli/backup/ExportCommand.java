@@ -292,7 +292,7 @@ public final class ExportCommand implements Callable<Integer> {
                                 "resultDigest", Digest.of(outcome.result()).toHex()));
             }
         });
-        replay.run(sink -> BackupFile.readEntries(in, header, (count, bytes) -> {}, sink), work, entry -> {});
+        replay.run(in, "checked", work, entry -> {});
         replay.printNotes();
     }
 

@@ -1,9 +1,8 @@
 package io.pbft.cli.backup;
 
 import io.pbft.checkpoint.StorageFailure;
-import io.pbft.checkpoint.durable.LmdbStateStore;
 import io.pbft.checkpoint.durable.StateSnapshot;
-import io.pbft.checkpoint.io.Directories;
+import io.pbft.checkpoint.durable.TemporaryState;
 import io.pbft.checkpoint.store.StateStore;
 import io.pbft.checkpoint.tree.StateEntry;
 import io.pbft.cli.run.BuiltInServices;
@@ -24,10 +23,12 @@ import io.pbft.replica.server.disk.BackupJournal;
 import io.pbft.support.CliException;
 import io.pbft.support.jar.ServiceFiles;
 import io.pbft.support.jar.ServiceJar;
+import io.pbft.support.text.PhaseReporter;
 import io.pbft.support.text.Phrases;
+import io.pbft.support.text.ProgressReporter;
+import java.io.DataInputStream;
 import java.io.IOException;
 import java.io.PrintWriter;
-import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.Iterator;
@@ -35,9 +36,7 @@ import java.util.List;
 import java.util.Optional;
 import java.util.Set;
 import java.util.TreeSet;
-import java.util.concurrent.BlockingQueue;
 import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.LinkedBlockingQueue;
 import java.util.concurrent.TimeUnit;
 import java.util.function.BiConsumer;
 import org.jspecify.annotations.Nullable;
@@ -50,7 +49,6 @@ public final class JournalReplay {
     private final JournalPlan plan;
     private final JournalOptions options;
     private final PrintWriter err;
-    private final BlockingQueue<Runnable> callbacks = new LinkedBlockingQueue<>();
     private final List<LedgerEntry> entries = new ArrayList<>();
     private final List<OperationFailure> failures = new ArrayList<>();
 
@@ -62,6 +60,7 @@ public final class JournalReplay {
 
     private Optional<String> difference = Optional.empty();
     private MergedHistory outcomes;
+    private Digest root = Digest.ZERO;
     private @Nullable BiConsumer<Long, List<ReplayDriver.Details>> onBatch;
 
     public JournalReplay(JournalPlan plan, JournalOptions options, PrintWriter err) {
@@ -78,31 +77,54 @@ public final class JournalReplay {
     }
 
     /**
-     * Passes the entries of the resulting state to {@code sink}.
+     * Verifies the entries of the backup, and builds the resulting state in a temporary directory.
      *
-     * @param checkpoint the entries of the backup
-     * @param parent the directory for the temporary copy, which is not needed if there is nothing to execute
+     * @param in the backup, after its header
      * @throws CliException if code is missing or a batch cannot be executed
      */
-    public void run(ReplayBackup.EntrySource checkpoint, Path parent, BackupFile.EntrySink sink) throws IOException {
-        if (plan.executed().isEmpty()) {
-            checkpoint.sendTo(sink);
-            return;
-        }
+    public BackupFile.EntrySummary load(DataInputStream in, Path work, PhaseReporter phases) throws IOException {
         plan.executed().forEach(this::requireMatchingRegistry);
-        ServiceFiles files = ServiceFiles.of(options.services);
-        Path work = Files.createTempDirectory(parent, "pbft-journal-");
-        try {
-            ReplayBackup.write(checkpoint, work, plan.header().checkpoint().seq(), ReplayBackup.NO_EDIT);
-            Digest root = executeAll(files, work);
+        Optional<ServiceFiles> files =
+                plan.executed().isEmpty() ? Optional.empty() : Optional.of(ServiceFiles.of(options.services));
+        long total = plan.header().entryCount();
+        ProgressReporter loaded = new ProgressReporter(err, "loaded", total);
+        BackupFile.ProgressListener progress = (count, bytes) -> {
+            loaded.onProgress(count, bytes);
+            if (count == total) {
+                phases.start("indexing the keys");
+            }
+        };
+        BackupFile.EntrySummary totals = ReplayBackup.write(in, plan.header(), progress, work);
+        if (files.isPresent()) {
+            phases.start("executing the journal");
+            root = executeAll(files.get(), work);
+        }
+        phases.pause();
+        return totals;
+    }
+
+    /**
+     * Works like {@link #load}, but passes the entries of the resulting state to {@code sink}.
+     *
+     * @param parent the directory for a temporary state, which is not needed if there is nothing to execute
+     */
+    public BackupFile.EntrySummary run(DataInputStream in, String activity, Path parent, BackupFile.EntrySink sink)
+            throws IOException {
+        if (plan.executed().isEmpty()) {
+            BackupFile.Header header = plan.header();
+            return BackupFile.readEntries(in, header, new ProgressReporter(err, activity, header.entryCount()), sink);
+        }
+        try (WorkDirectory work = new WorkDirectory(parent, "pbft-journal-");
+                PhaseReporter phases = new PhaseReporter(err)) {
+            BackupFile.EntrySummary totals = load(in, work.path(), phases);
+            phases.start("reading the resulting state");
             try (StateSnapshot state =
-                    StateSnapshot.open(work, false, plan.lastSeq(), root).orElseThrow()) {
+                    StateSnapshot.open(work.path(), false, plan.lastSeq(), root).orElseThrow()) {
                 for (Iterator<StateEntry> all = state.entries(); all.hasNext(); ) {
                     sink.accept(all.next());
                 }
             }
-        } finally {
-            Directories.delete(work);
+            return totals;
         }
     }
 
@@ -120,9 +142,8 @@ public final class JournalReplay {
 
     private Digest executeAll(ServiceFiles files, Path work) {
         StateMachine machine = files.forReplay(BuiltInServices.of(plan.era()));
-        try (StateStore store = LmdbStateStore.open(work, callbacks::add, failure -> {
-            throw failure;
-        })) {
+        try (TemporaryState state = new TemporaryState(work)) {
+            StateStore store = state.store();
             ReplayDriver driver = new ReplayDriver(plan.era(), plan.era(), store, machine);
             driver.setFailureListener(failures::add);
             plan.executed().stream().filter(outcomes::needsService).findFirst().ifPresent(first -> {
@@ -137,7 +158,7 @@ public final class JournalReplay {
                 Digest parent = driver.lastOutcome();
                 outcomes.certifiedAt(prepared.certificate().seq()).ifPresent(driver::addOutcome);
                 boolean hadJar = hasJar(files, driver);
-                execute(driver, prepared, work);
+                execute(driver, prepared);
                 if ((hadJar || hasJar(files, driver))
                         && outcomes.needsService(prepared)
                         && parent.equals(driver.lastOutcome())) {
@@ -147,11 +168,11 @@ public final class JournalReplay {
                 if (onBatch != null) {
                     onBatch.accept(prepared.certificate().seq(), driver.details());
                 }
-                awaitCheckpoint(driver, store);
+                state.awaitCheckpoints(() -> driver.checkpointsInFlight() == 0);
             }
             if (store.durableSeq() < plan.lastSeq()) {
                 driver.takeExtraCheckpoint();
-                awaitCheckpoint(driver, store);
+                state.awaitCheckpoints(() -> driver.checkpointsInFlight() == 0);
             }
             if (JournalPlan.isEmbedded(plan.journals()) && !failures.isEmpty()) {
                 throw CliException.usage("cannot execute the journal, because an operation fails here that may have"
@@ -231,14 +252,13 @@ public final class JournalReplay {
         }
     }
 
-    private void execute(ReplayDriver driver, PreparedBatch prepared, Path work) {
+    private void execute(ReplayDriver driver, PreparedBatch prepared) {
         long seq = prepared.certificate().seq();
         CompletableFuture<Void> slow = new CompletableFuture<>();
         var unused = slow.completeOnTimeout(null, SLOW_BATCH_SECONDS, TimeUnit.SECONDS)
                 .thenRun(() -> {
                     err.println("pbft: sequence number " + seq
-                            + " is still executing. If it never returns, end this command, delete " + work
-                            + ", and " + limitAdvice(seq));
+                            + " is still executing. If it never returns, end this command, and " + limitAdvice(seq));
                     err.flush();
                 });
         try {
@@ -262,18 +282,6 @@ public final class JournalReplay {
 
     private static String printable(Object untrusted) {
         return untrusted.toString().replaceAll("[^ -~]", "?");
-    }
-
-    private void awaitCheckpoint(ReplayDriver driver, StateStore store) {
-        try {
-            while (driver.checkpointsInFlight() > 0) {
-                callbacks.take().run();
-            }
-        } catch (InterruptedException e) {
-            Thread.currentThread().interrupt();
-            throw CliException.unreachable("interrupted while executing the journal", e);
-        }
-        store.markStable(store.durableSeq(), Set.of());
     }
 
     /** Returns the record of a finished replay. */

@@ -2,17 +2,20 @@ package io.pbft.cli.backup;
 
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import io.pbft.checkpoint.StateView;
+import io.pbft.checkpoint.durable.TemporaryState;
 import io.pbft.cli.cluster.ClusterDirOption;
 import io.pbft.cli.cluster.ClusterDirectory;
 import io.pbft.cli.cluster.InitCommand;
 import io.pbft.cli.cluster.LayoutOptions;
 import io.pbft.cli.support.InputFile;
 import io.pbft.cli.support.RiskOptions;
+import io.pbft.crypto.Bytes;
+import io.pbft.crypto.NativeProvider;
 import io.pbft.gateway.KeyInheritance;
 import io.pbft.protocol.ClusterConfig;
 import io.pbft.protocol.membership.ClusterIds;
 import io.pbft.protocol.membership.RecoveredBatches;
-import io.pbft.replica.core.replicated.SystemEntry;
+import io.pbft.replica.core.replicated.StoredSettings;
 import io.pbft.replica.server.disk.BackupFile;
 import io.pbft.replica.server.files.DurableFile;
 import io.pbft.replica.service.Services;
@@ -20,15 +23,14 @@ import io.pbft.support.CliException;
 import io.pbft.support.Exit;
 import io.pbft.support.cluster.KnownEras;
 import io.pbft.support.text.Json;
+import io.pbft.support.text.PhaseReporter;
 import io.pbft.support.text.Phrases;
 import io.pbft.zookeeper.tree.TreeRequest;
 import io.pbft.zookeeper.tree.internal.RestoredTree;
 import java.io.BufferedInputStream;
+import java.io.DataInputStream;
 import java.io.IOException;
-import java.io.InputStream;
 import java.io.PrintWriter;
-import java.nio.channels.Channels;
-import java.nio.channels.FileChannel;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
@@ -65,11 +67,6 @@ import picocli.CommandLine.Spec;
             "For several machines, copy NEW/cluster.json and move NEW/replica-I to the machine of replica I."
         })
 public final class RestoreCommand implements Callable<Integer> {
-    private static final int BUFFER_BYTES = 1 << 20;
-
-    /** From this size on, copying the state is slow enough to warrant a progress message. */
-    private static final long PROGRESS_MESSAGE_BYTES_MIN = 100_000_000;
-
     @Spec
     private CommandSpec spec;
 
@@ -119,14 +116,19 @@ public final class RestoreCommand implements Callable<Integer> {
             Optional<KnownEras> known = trust.forBackup();
             ClusterDirectory clusterDir = dir.clusterDirectory();
             ClusterDirectory.Layout planned = layoutOptions.layout();
-            // The backup is read twice, so that nothing is created before all of it has been verified.
-            try (FileChannel copy =
-                    input.isRegularFile() ? FileChannel.open(file) : copyToTempFile(in, clusterDir.path())) {
-                ClusterConfig source = check(copy, known, planned);
+            // The state is built outside the cluster, so that nothing is created before the whole backup has been
+            // verified.
+            try (WorkDirectory work = createWorkDirectory(clusterDir.path());
+                    PhaseReporter phases = new PhaseReporter(spec.commandLine().getErr())) {
+                BackupCheck.VerifiedBackup backup = load(new DataInputStream(in), known, work.path(), phases);
+                ClusterConfig source = backup.header().cluster();
+                confirmRisks(backup, planned);
+                phases.start("copying the state to the replicas");
                 RestoreResult[] restored = new RestoreResult[1];
                 ClusterConfig cluster = clusterDir.create(
                         clients.addTo(planned, source).withServices(ClusterIds.initialServices(source.clusterId())),
-                        created -> restored[0] = restore(copy, clusterDir, created, known));
+                        created -> restored[0] = restore(backup, work.path(), clusterDir, created));
+                phases.pause();
                 print(clusterDir, cluster, restored[0]);
                 if (source.charter().exists()) {
                     DurableFile.createMarker(clusterDir.droppedCharterMarker());
@@ -144,28 +146,39 @@ public final class RestoreCommand implements Callable<Integer> {
                                                     + clusterDir.path() + " ledger=1"));
                 }
             }
+        } catch (BackupFile.InvalidBackupException e) {
+            throw CliException.failed("this backup cannot be used: " + e.getMessage());
         } catch (IOException e) {
             throw input.readError(e);
         }
         return Exit.OK;
     }
 
-    /** Verifies the backup, has the operator confirm the risks of restoring it, and returns its cluster. */
-    private ClusterConfig check(FileChannel backup, Optional<KnownEras> known, ClusterDirectory.Layout planned)
-            throws IOException {
-        List<StateView.Entry> system = new ArrayList<>();
-        BackupCheck.VerifiedBackup verified = readAndVerify(backup, known, "checked", entry -> {
-            timers.inspect(entry);
-            // The other known entries need no check, and the cached replies among them can be large.
-            if (entry.system()
-                    && (SystemEntry.REGISTRATION.matches(entry.key())
-                            || RestoredClients.isQuota(entry.key())
-                            || SystemEntry.find(entry.key()).isEmpty())) {
-                system.add(new StateView.Entry(entry.key(), entry.value()));
-            }
-        });
-        SystemEntry.requireKnown(system);
-        system.forEach(entry -> clients.inspect(entry.key(), entry.value()));
+    /** Verifies the backup, and builds its state without the cancelled timers in {@code work}. */
+    private BackupCheck.VerifiedBackup load(
+            DataInputStream in, Optional<KnownEras> known, Path work, PhaseReporter phases) throws IOException {
+        NativeProvider.register();
+        JournalPlan plan = JournalPlan.verify(BackupFile.readHeader(in), known, journal);
+        JournalReplay replay =
+                new JournalReplay(plan, journal, spec.commandLine().getErr());
+        BackupFile.EntrySummary totals = replay.load(in, work, phases);
+        phases.start("checking the clients and their timers");
+        try (TemporaryState state = new TemporaryState(work)) {
+            state.store().scanDurable(true, Bytes.EMPTY, (key, value) -> {
+                clients.inspect(key, value.get());
+                return true;
+            });
+            timers.decide(state.store(), clients.revokedIds());
+            timers.cancel(state);
+            List<StateView.Entry> settings = state.store().systemEntry(StoredSettings.KEY).stream()
+                    .map(value -> new StateView.Entry(StoredSettings.KEY, value))
+                    .toList();
+            phases.pause();
+            return new BackupCheck.VerifiedBackup(plan, totals, settings, replay.warnings());
+        }
+    }
+
+    private void confirmRisks(BackupCheck.VerifiedBackup verified, ClusterDirectory.Layout planned) {
         ClusterConfig source = verified.header().cluster();
         List<String> found = new ArrayList<>(verified.warnings());
         if (verified.journal().coverage().isUpToDate() && !verified.isUpToDate()) {
@@ -180,68 +193,29 @@ public final class RestoreCommand implements Callable<Integer> {
         }
         clients.ownerRisk().ifPresent(found::add);
         clients.quotaRisk().ifPresent(found::add);
-        timers.decide(clients.revokedIds());
         risks.confirm(found);
-        return source;
     }
 
-    /** Returns a directory for temporary files on the target's disk, because /tmp is often small or in memory. */
-    private static Path nearestDirectory(Path target) {
-        Path directory = target.toAbsolutePath();
-        while (!Files.isDirectory(directory)) {
-            directory = directory.resolveSibling("");
+    /** Uses the target's file system, so that the first replica receives the state without a copy. */
+    private static WorkDirectory createWorkDirectory(Path target) {
+        Path parent = target.toAbsolutePath();
+        while (!Files.isDirectory(parent)) {
+            parent = parent.resolveSibling("");
         }
-        return directory;
-    }
-
-    /** Copies a pipe to a private temporary file. */
-    private static FileChannel copyToTempFile(InputStream in, Path target) throws IOException {
-        Path directory = nearestDirectory(target);
-        FileChannel copy = null;
         try {
-            copy = TemporaryFile.open(directory);
-            in.transferTo(Channels.newOutputStream(copy));
-            return copy;
+            return new WorkDirectory(parent, "pbft-restore-");
         } catch (IOException e) {
-            if (copy != null) {
-                copy.close();
-            }
             throw CliException.usage(
-                    "cannot copy the piped backup to a temporary file in " + directory + ": "
-                            + Phrases.describeFileError(e)
-                            + ". The directory must be writable and have free space for the backup",
+                    "cannot create a cluster in " + target + ": " + Phrases.describeFileError(e) + ". The directory "
+                            + parent + " must be writable",
                     e);
         }
     }
 
-    private BackupCheck.VerifiedBackup readAndVerify(
-            FileChannel backup, Optional<KnownEras> known, String activity, BackupFile.EntrySink sink)
-            throws IOException {
-        InputStream in = new BufferedInputStream(Channels.newInputStream(backup.position(0)), BUFFER_BYTES);
-        try {
-            Path work = nearestDirectory(dir.clusterDirectory().path());
-            return new BackupCheck.Reader(
-                            known, journal, work, spec.commandLine().getErr())
-                    .read(in, activity, sink);
-        } catch (BackupFile.InvalidBackupException e) {
-            throw CliException.failed("this backup cannot be used: " + e.getMessage());
-        }
-    }
-
     private RestoreResult restore(
-            FileChannel copy, ClusterDirectory clusterDir, ClusterConfig cluster, Optional<KnownEras> known) {
-        try (ClusterRestorer replicas = new ClusterRestorer(clusterDir.path(), cluster)) {
-            BackupCheck.VerifiedBackup backup = readAndVerify(copy, known, "restored", entry -> {
-                if (!timers.isCancelled(entry)) {
-                    replicas.addEntry(entry);
-                }
-            });
+            BackupCheck.VerifiedBackup backup, Path loaded, ClusterDirectory clusterDir, ClusterConfig cluster) {
+        try (ClusterRestorer replicas = ClusterRestorer.ofLoadedState(loaded, clusterDir.path(), cluster)) {
             clients.write(cluster, replicas::putSystemEntry);
-            timers.finish(replicas.state());
-            if (backup.totals().bytes() >= PROGRESS_MESSAGE_BYTES_MIN) {
-                spec.commandLine().getErr().println("copying the state to the other replicas");
-                spec.commandLine().getErr().flush();
-            }
             long now = System.currentTimeMillis();
             OptionalLong etcdRevision = EtcdRestoreMigration.apply(replicas.state(), !keepEtcdRevision, now);
             Services.migration(TreeRequest.SERVICE, tree -> RestoredTree.advance(tree, now))

@@ -28,7 +28,7 @@ final class RestoredClients {
 
     private boolean hasQuotas;
 
-    static boolean isQuota(Bytes key) {
+    private static boolean isQuota(Bytes key) {
         return Stream.of(SystemEntry.QUOTA, SystemEntry.PENDING_QUOTA, SystemEntry.SHARED_QUOTA)
                 .anyMatch(entry -> entry.matches(key));
     }

@@ -1,10 +1,13 @@
 package io.pbft.cli.backup;
 
-import io.pbft.checkpoint.State;
-import io.pbft.checkpoint.tree.StateEntry;
+import io.pbft.checkpoint.durable.LmdbStateStore;
+import io.pbft.checkpoint.durable.TemporaryState;
+import io.pbft.crypto.Bytes;
 import io.pbft.replica.host.timer.TimerAdministration;
 import io.pbft.replica.timer.TimerTable;
+import java.util.ArrayList;
 import java.util.List;
+import java.util.Map;
 import java.util.Set;
 import java.util.TreeSet;
 import picocli.CommandLine.Option;
@@ -14,6 +17,9 @@ import picocli.CommandLine.Option;
  * earlier permissions, so the timers of revoked clients are cancelled by default.
  */
 final class RestoredTimers {
+    /** Bounds the changes that are held in memory. */
+    private static final int DELETIONS_PER_CHECKPOINT = 10_000;
+
     @Option(
             names = "--keep-timers-of",
             split = ",",
@@ -27,39 +33,47 @@ final class RestoredTimers {
                     + " Timers that services have set are always restored.")
     private boolean cancelsOthers;
 
-    /** The clients that have waiting timers and are not in {@link #kept}. */
-    private final Set<Integer> others = new TreeSet<>();
+    /** The clients whose timers the restore leaves out. */
+    private final Set<Integer> cancelled = new TreeSet<>();
 
-    /** Receives each entry of the backup, before the other methods are called. */
-    void inspect(StateEntry entry) {
-        if (!entry.system()) {
-            TimerTable.waitingClient(entry.key(), entry.value()).stream()
-                    .filter(client -> !kept.contains(client))
-                    .forEach(others::add);
+    /** Selects the timers to cancel. */
+    void decide(LmdbStateStore loaded, List<Integer> revokedClients) {
+        Set<Integer> revoked = Set.copyOf(revokedClients);
+        if (!cancelsOthers && revoked.isEmpty()) {
+            return;
         }
+        loaded.scanDurable(false, Bytes.EMPTY, (key, value) -> {
+            TimerTable.waitingClient(key, value).stream()
+                    .filter(client -> !kept.contains(client) && (cancelsOthers || revoked.contains(client)))
+                    .forEach(cancelled::add);
+            return true;
+        });
     }
 
-    /** Selects the timers to cancel, after the last entry has been inspected. */
-    void decide(List<Integer> revokedClients) {
-        if (!cancelsOthers) {
-            others.retainAll(revokedClients);
-        }
-    }
-
-    /** Returns the clients whose timers the restore leaves out. */
     Set<Integer> cancelledClients() {
-        return others;
+        return cancelled;
     }
 
-    boolean isCancelled(StateEntry entry) {
-        return !entry.system()
-                && TimerTable.owningClient(entry.key(), entry.value()).stream().anyMatch(cancelledClients()::contains);
-    }
-
-    /** Updates the alarms in the restored state, which may still name cancelled timers. */
-    void finish(State restored) {
-        if (!cancelledClients().isEmpty()) {
-            TimerAdministration.updateAlarms(restored);
+    /** Deletes the selected timers, and updates the alarms that name them. */
+    void cancel(TemporaryState loaded) {
+        if (cancelled.isEmpty()) {
+            return;
+        }
+        LmdbStateStore store = loaded.store();
+        for (Bytes next = Bytes.EMPTY; next != null; ) {
+            List<Bytes> keys = new ArrayList<>();
+            store.scanDurable(false, next, (key, value) -> {
+                if (TimerTable.owningClient(key, value).stream().anyMatch(cancelled::contains)) {
+                    keys.add(key);
+                }
+                return keys.size() < DELETIONS_PER_CHECKPOINT;
+            });
+            keys.forEach(store.state()::delete);
+            next = keys.size() < DELETIONS_PER_CHECKPOINT ? null : keys.get(keys.size() - 1);
+            if (next == null) {
+                TimerAdministration.updateAlarms(store.state());
+            }
+            loaded.checkpoint(store.durableSeq() + 1, Map.of());
         }
     }
 }

@@ -1,8 +1,10 @@
 package io.pbft.cli.backup;
 
 import io.pbft.checkpoint.StateView;
+import io.pbft.checkpoint.durable.TemporaryState;
 import io.pbft.checkpoint.io.Directories;
 import io.pbft.cli.support.InputFile;
+import io.pbft.crypto.Bytes;
 import io.pbft.crypto.Digest;
 import io.pbft.crypto.NativeProvider;
 import io.pbft.crypto.io.DurableFiles;
@@ -19,6 +21,7 @@ import io.pbft.replica.server.disk.BackupFile;
 import io.pbft.replica.service.Services;
 import io.pbft.support.CliException;
 import io.pbft.support.cluster.KnownEras;
+import io.pbft.support.text.PhaseReporter;
 import io.pbft.support.text.Phrases;
 import io.pbft.zookeeper.tree.TreeRequest;
 import io.pbft.zookeeper.tree.internal.RestoredTree;
@@ -30,7 +33,9 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Map;
 import java.util.Optional;
+import java.util.TreeMap;
 import java.util.function.BiFunction;
 
 /**
@@ -106,18 +111,17 @@ public record SuccessorState(
             if (trusted.isEmpty()) {
                 deleteInterruptedCopies(parent);
             }
-            Path work = Files.createTempDirectory(parent, WORK_PREFIX);
-            try {
-                SuccessorState derived = write(in, plan, sources, genesis, work);
+            try (WorkDirectory work = new WorkDirectory(parent, WORK_PREFIX);
+                    PhaseReporter phases = new PhaseReporter(sources.err())) {
+                SuccessorState derived = write(in, plan, sources, genesis, work.path(), phases);
+                phases.start("installing the state");
                 // The replica may have started in the meantime.
                 if (keep && needsState(parent, genesis)) {
                     Path state = new ReplicaFolder(parent).state();
                     Directories.delete(state);
-                    DurableFiles.publish(new ReplicaFolder(work).state(), state);
+                    DurableFiles.publish(new ReplicaFolder(work.path()).state(), state);
                 }
                 return derived;
-            } finally {
-                Directories.delete(work);
             }
         } catch (BackupFile.InvalidBackupException | IllegalArgumentException e) {
             throw CliException.failed("cannot use the backup " + backup + ": " + e.getMessage());
@@ -161,7 +165,12 @@ public record SuccessorState(
     }
 
     private static SuccessorState write(
-            DataInputStream in, JournalPlan plan, Sources sources, ClusterConfig genesis, Path work)
+            DataInputStream in,
+            JournalPlan plan,
+            Sources sources,
+            ClusterConfig genesis,
+            Path work,
+            PhaseReporter phases)
             throws IOException {
         BackupFile.Header header = plan.header();
         Optional<Predecessor> named = genesis.era().predecessor();
@@ -169,22 +178,25 @@ public record SuccessorState(
         BiFunction<Digest, RecoveredBatches, Predecessor> predecessor = (root, batches) ->
                 new Predecessor(header.cluster().clusterId(), header.checkpoint(), millis, root, List.of(), batches);
         JournalReplay replay = new JournalReplay(plan, sources.journal(), sources.err());
-        ReplayBackup.EntrySource checkpoint = sink -> BackupFile.readEntries(in, header, (count, bytes) -> {}, sink);
-        List<StateView.Entry> old = new ArrayList<>();
-        Inheritance[] inheritance = new Inheritance[1];
+        replay.load(in, work, phases);
+        phases.start("deriving the initial state");
         long seq =
                 predecessor.apply(Digest.ZERO, plan.summarize(List.of())).base().seq();
-        Digest root = ReplayBackup.write(sink -> replay.run(checkpoint, work, sink), work, seq, (state, system) -> {
-            system.forEach((key, value) -> old.add(new StateView.Entry(key, value.orElseThrow())));
-            inheritance[0] = new Inheritance(header.cluster(), old, EraConfig.of(genesis), genesis.clusterId());
-            system.clear();
-            system.putAll(inheritance[0].entries());
-            EtcdRestoreMigration.apply(state, true, millis);
+        List<StateView.Entry> old;
+        Inheritance inheritance;
+        Digest root;
+        try (TemporaryState state = new TemporaryState(work)) {
+            old = state.store().systemEntries();
+            inheritance = new Inheritance(header.cluster(), old, EraConfig.of(genesis), genesis.clusterId());
+            Map<Bytes, Optional<Bytes>> system = new TreeMap<>(inheritance.entries());
+            old.forEach(entry -> system.putIfAbsent(entry.key(), Optional.empty()));
+            EtcdRestoreMigration.apply(state.store().state(), true, millis);
             if (Feature.SUCCESSOR_ZXIDS.isInitialIn(genesis.clusterId())) {
                 Services.migration(TreeRequest.SERVICE, tree -> RestoredTree.advance(tree, millis))
-                        .accept(state);
+                        .accept(state.store().state());
             }
-        });
+            root = state.checkpoint(seq, system);
+        }
         RecoveredBatches recovered = replay.result();
         if (named.isPresent()
                 && !(named.get().initialRoot().equals(root)
@@ -198,7 +210,7 @@ public record SuccessorState(
         }
         return new SuccessorState(
                 predecessor.apply(root, recovered),
-                inheritance[0],
+                inheritance,
                 Execution.agreedTimeMillis(old),
                 plan.coverage(),
                 replay.warnings());

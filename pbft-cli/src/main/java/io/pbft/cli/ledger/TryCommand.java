@@ -4,10 +4,10 @@ import io.pbft.audit.determinism.JarScan;
 import io.pbft.audit.trial.CandidateJar;
 import io.pbft.audit.trial.ServiceTrial;
 import io.pbft.audit.trial.TrialReport;
-import io.pbft.checkpoint.io.Directories;
 import io.pbft.cli.backup.JournalOptions;
 import io.pbft.cli.backup.JournalPlan;
 import io.pbft.cli.backup.JournalReplay;
+import io.pbft.cli.backup.WorkDirectory;
 import io.pbft.cli.run.BuiltInServices;
 import io.pbft.cli.service.WorkLimitOptions;
 import io.pbft.cli.support.InputFile;
@@ -18,16 +18,15 @@ import io.pbft.protocol.membership.FeatureLevel;
 import io.pbft.replica.host.MissingJarError;
 import io.pbft.replica.ledger.replay.CompleteReplay;
 import io.pbft.replica.ledger.replay.LedgerReplay;
-import io.pbft.replica.ledger.replay.ReplayBackup;
 import io.pbft.replica.server.config.ServiceBuild;
 import io.pbft.replica.server.disk.BackupFile;
 import io.pbft.support.CliException;
 import io.pbft.support.Exit;
+import io.pbft.support.text.PhaseReporter;
 import io.pbft.support.text.ProgressReporter;
 import java.io.DataInputStream;
 import java.io.IOException;
 import java.io.InputStream;
-import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.Objects;
@@ -120,40 +119,39 @@ public final class TryCommand implements Callable<Integer> {
         report.json().put("kind", kind).put("sha256", digest).putArray("services");
         report.line("jar", jarFile + " (" + kind + ")");
         report.line("sha256", digest);
-        Path temporary;
+        WorkDirectory temporary;
         try {
-            temporary = Files.createTempDirectory(workDirectory, "pbft-try-");
+            temporary = new WorkDirectory(workDirectory, "pbft-try-");
         } catch (IOException e) {
             throw CliException.usage(
                     "--work-dir: cannot write to " + workDirectory + ". Specify an existing, writable directory", e);
         }
-        try {
-            Path state = temporary.resolve("state");
+        try (temporary;
+                PhaseReporter phases = new PhaseReporter(spec.commandLine().getErr())) {
+            Path state = temporary.path().resolve("state");
             Optional<ClusterConfig> cluster = LedgerOptions.reportFailures(
-                    () -> ledger.isPresent() ? replay(jar, state) : Optional.of(restore(state)));
+                    () -> ledger.isPresent() ? replay(jar, state, phases) : Optional.of(restore(state, phases)));
             if (cluster.isPresent()) {
-                tryServices(jar, cluster.get(), state);
+                tryServices(jar, cluster.get(), state, phases);
             }
         } catch (MissingJarError e) {
             throw CliException.usage("cannot try the jar: " + e.getMessage(), e);
-        } finally {
-            Directories.delete(temporary);
         }
         JarScan.warnings(jarFile, featureLevel).forEach(report::warn);
         report.print(spec.commandLine().getOut(), json);
         return report.hasFaults() ? Exit.NEGATIVE_RESULT : Exit.OK;
     }
 
-    private void tryServices(CandidateJar jar, ClusterConfig cluster, Path state)
+    private void tryServices(CandidateJar jar, ClusterConfig cluster, Path state, PhaseReporter phases)
             throws IOException, InterruptedException {
         for (ServiceBuild build : jar.builds()) {
-            ServiceTrial trial = new ServiceTrial(jar, build, cluster, state, report);
+            ServiceTrial trial = new ServiceTrial(jar, build, cluster, state, report, phases);
             trial.run(pauseMillisMax.orElse(cluster.parameters().requestTimeoutMillis()));
             featureLevel = trial.featureLevel();
         }
     }
 
-    private ClusterConfig restore(Path state) {
+    private ClusterConfig restore(Path state, PhaseReporter phases) {
         AtomicReference<JournalPlan> found = new AtomicReference<>();
         JournalOptions options = journal.with(List.of(), currentJars);
         readBackup(input -> {
@@ -162,8 +160,7 @@ public final class TryCommand implements Callable<Integer> {
             JournalPlan plan = JournalPlan.verify(header, Optional.empty(), options);
             JournalReplay replay =
                     new JournalReplay(plan, options, spec.commandLine().getErr());
-            ReplayBackup.EntrySource entries = sink -> BackupFile.readEntries(in, header, (count, bytes) -> {}, sink);
-            ReplayBackup.write(sink -> replay.run(entries, state, sink), state, plan.lastSeq(), ReplayBackup.NO_EDIT);
+            replay.load(in, state, phases);
             replay.printNotes();
             found.set(plan);
         });
@@ -176,10 +173,12 @@ public final class TryCommand implements Callable<Integer> {
     }
 
     /** Returns the configuration at the ledger's head, or empty if the jars do not reproduce the history. */
-    private Optional<ClusterConfig> replay(CandidateJar jar, Path state) {
+    private Optional<ClusterConfig> replay(CandidateJar jar, Path state, PhaseReporter phases) {
         ClusterConfig genesis = ClusterConfig.read(genesisFile.orElseThrow(), Ed25519.accelerated());
         CompleteReplay replay = new CompleteReplay(LedgerOptions.open(ledger.orElseThrow()), genesis, state);
+        phases.start("loading the backup");
         readBackup(replay::startFrom);
+        phases.start("replaying the ledger");
         reportState(replay.head().config(), replay.head().certificate().seq());
         ProgressReporter progress = new ProgressReporter(spec.commandLine().getErr(), "replayed", 0);
         AtomicLong bytes = new AtomicLong();

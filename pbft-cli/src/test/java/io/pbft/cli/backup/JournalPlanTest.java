@@ -23,8 +23,10 @@ import io.pbft.protocol.repair.OutcomeHistory;
 import io.pbft.replica.server.disk.BackupFile;
 import io.pbft.replica.server.disk.BackupJournal;
 import io.pbft.replica.server.disk.BackupOrigin;
+import java.io.DataInputStream;
 import java.io.DataOutputStream;
 import java.io.IOException;
+import java.io.InputStream;
 import java.io.PrintWriter;
 import java.io.StringWriter;
 import java.nio.file.Files;
@@ -117,7 +119,8 @@ class JournalPlanTest {
         JournalPlan plan = plan(header(64, prepared(0, 65, batch(1))));
         JournalReplay replay = new JournalReplay(plan, new JournalOptions(), new PrintWriter(new StringWriter()));
 
-        assertThatThrownBy(() -> replay.run(sink -> {}, temp, entry -> {}))
+        assertThatThrownBy(
+                        () -> replay.run(new DataInputStream(InputStream.nullInputStream()), "read", temp, entry -> {}))
                 .hasMessageContainingAll("added administrators", "--replay-until 64");
     }
 

@@ -20,6 +20,7 @@ import java.nio.charset.StandardCharsets;
 import java.util.List;
 import java.util.Optional;
 import java.util.OptionalInt;
+import java.util.function.Supplier;
 
 /**
  * Stores the timers that clients set through a timer layer. From feature level 4 on, each table has an <i>alarm</i>, which is a
@@ -122,12 +123,13 @@ public final class TimerTable {
     }
 
     /** Returns the client if this entry is in the index of waiting timers of any table. */
-    public static OptionalInt waitingClient(Bytes key, Bytes value) {
-        return value.isEmpty() ? clientAfter(BY_DUE_TIME_PREFIX, Long.BYTES, key) : OptionalInt.empty();
+    public static OptionalInt waitingClient(Bytes key, Supplier<Bytes> value) {
+        OptionalInt client = clientAfter(BY_DUE_TIME_PREFIX, Long.BYTES, key);
+        return client.isPresent() && value.get().isEmpty() ? client : OptionalInt.empty();
     }
 
     /** Returns the client if this entry stores or indexes a timer of any table. */
-    public static OptionalInt owningClient(Bytes key, Bytes value) {
+    public static OptionalInt owningClient(Bytes key, Supplier<Bytes> value) {
         OptionalInt client = clientAfter(BY_NAME_PREFIX, 0, key);
         return client.isPresent() ? client : waitingClient(key, value);
     }

@@ -1,6 +1,8 @@
 package io.pbft.replica.server.disk;
 
+import io.pbft.checkpoint.durable.StateLoader;
 import io.pbft.checkpoint.durable.StateSnapshot;
+import io.pbft.checkpoint.tree.CheckpointId;
 import io.pbft.checkpoint.tree.RootCalculator;
 import io.pbft.checkpoint.tree.StateEntry;
 import io.pbft.crypto.Bytes;
@@ -24,11 +26,13 @@ import java.io.OutputStream;
 import java.io.UTFDataFormatException;
 import java.io.UncheckedIOException;
 import java.nio.charset.StandardCharsets;
+import java.nio.file.Path;
 import java.util.Arrays;
 import java.util.Iterator;
 import java.util.List;
 import java.util.NoSuchElementException;
 import java.util.Optional;
+import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -133,7 +137,7 @@ public final class BackupFile {
         DataOutputStream data = new DataOutputStream(out);
         writeHeader(data, head);
         CountingIterator written = new CountingIterator(state.entries(), progress, entry -> put(data, entry));
-        requireCertifiedEntries(head, written);
+        requireCertifiedEntries(head, written, RootCalculator::of);
         data.writeByte(END_MARKER);
         data.flush();
         return written.summary();
@@ -258,10 +262,28 @@ public final class BackupFile {
      */
     public static EntrySummary readEntries(DataInputStream in, Header head, ProgressListener progress, EntrySink sink)
             throws IOException {
+        return readEntries(in, head, progress, sink, RootCalculator::of);
+    }
+
+    /** Works like {@link #readEntries}, but stores the entries as a new state in a temporary directory. */
+    public static EntrySummary loadEntries(DataInputStream in, Header head, ProgressListener progress, Path directory)
+            throws IOException {
+        CheckpointId id =
+                new CheckpointId(head.checkpoint().seq(), head.checkpoint().state());
+        return readEntries(in, head, progress, entry -> {}, entries -> StateLoader.load(directory, id, entries));
+    }
+
+    private static EntrySummary readEntries(
+            DataInputStream in,
+            Header head,
+            ProgressListener progress,
+            EntrySink sink,
+            Function<Iterator<StateEntry>, Digest> rootOf)
+            throws IOException {
         // Skip the proofs that the caller did not need.
         head.eraProofPages().forEach(page -> {});
         CountingIterator read = new CountingIterator(new EntryIterator(in), progress, sink);
-        requireCertifiedEntries(head, read);
+        requireCertifiedEntries(head, read, rootOf);
         if (in.read() >= 0) {
             throw new InvalidBackupException("it has data after its end marker");
         }
@@ -273,10 +295,11 @@ public final class BackupFile {
         void accept(StateEntry entry) throws IOException;
     }
 
-    private static void requireCertifiedEntries(Header head, CountingIterator entries) throws IOException {
+    private static void requireCertifiedEntries(
+            Header head, CountingIterator entries, Function<Iterator<StateEntry>, Digest> rootOf) throws IOException {
         Digest root;
         try {
-            root = RootCalculator.of(entries);
+            root = rootOf.apply(entries);
         } catch (IllegalArgumentException e) {
             throw new InvalidBackupException("it is damaged: " + e.getMessage());
         } catch (UncheckedIOException e) {

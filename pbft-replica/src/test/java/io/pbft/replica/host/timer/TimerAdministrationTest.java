@@ -85,7 +85,7 @@ class TimerAdministrationTest {
         state.put(Service.prefix("kv").concat(TimerTable.KEY_PREFIX).concat(hash), Bytes.EMPTY);
 
         assertThat(state.scan(Bytes.EMPTY, Bytes.EMPTY, 10).stream()
-                        .flatMapToInt(entry -> TimerTable.owningClient(entry.key(), entry.value()).stream()))
+                        .flatMapToInt(entry -> TimerTable.owningClient(entry.key(), entry::value).stream()))
                 .containsExactlyInAnyOrder(1, 1, 2, 2);
     }
 

@@ -1,0 +1,103 @@
+package io.pbft.cli.backup;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.pbft.checkpoint.StateView;
+import io.pbft.checkpoint.durable.LmdbStateStore;
+import io.pbft.checkpoint.tree.StateEntry;
+import io.pbft.cli.CommandRun;
+import io.pbft.crypto.Bytes;
+import io.pbft.replica.server.NewCluster;
+import io.pbft.replica.server.ReplicaFolder;
+import io.pbft.replica.timer.TimerTable;
+import java.io.IOException;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.nio.file.attribute.PosixFilePermissions;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.stream.IntStream;
+import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+
+/** Restores a cluster that has never run, with 6,000 timers of client 0 and one of client 1. */
+class RestoredStateTest {
+    private static final Bytes GREETING = Bytes.utf8("greeting");
+
+    @TempDir
+    private static Path old;
+
+    @TempDir
+    private Path parent;
+
+    @BeforeAll
+    static void backUpACluster() throws IOException {
+        try (ClusterRestorer restorer =
+                new ClusterRestorer(old, NewCluster.local(4).in(old))) {
+            restorer.addEntry(new StateEntry(false, GREETING, Bytes.utf8("hello world")));
+            IntStream.range(0, 6_000).forEach(i -> timerKeys(0, "timer" + i).forEach(key -> put(restorer, key)));
+            timerKeys(1, "kept").forEach(key -> put(restorer, key));
+            var unused = restorer.finish(0);
+        }
+        assertThat(CommandRun.of("backup", "--accept-risks", "--dir", old, "--id", 0, old.resolve("backup"))
+                        .exit())
+                .isZero();
+    }
+
+    private static List<Bytes> timerKeys(int client, String name) {
+        return List.of(TimerTable.key(client, name), new TimerTable.DueTimer(1_000, client, name).key());
+    }
+
+    private static void put(ClusterRestorer restorer, Bytes key) {
+        restorer.addEntry(new StateEntry(false, key, Bytes.EMPTY));
+    }
+
+    private CommandRun restore(Path backup, String... options) {
+        List<Object> words = new ArrayList<>(List.of("restore", "--config", old.resolve("cluster.json"), backup));
+        words.addAll(List.of("--dir", parent.resolve("new")));
+        words.addAll(List.of(options));
+        return CommandRun.of(words.toArray());
+    }
+
+    @Test
+    void everyReplicaGetsAPrivateStateWithoutTheCancelledTimers() throws IOException {
+        assertThat(restore(old.resolve("backup"), "--accept-risks", "--cancel-timers", "--keep-timers-of=1")
+                        .out())
+                .contains("the old clients [0] are cancelled");
+
+        assertThat(parent.toFile().list()).containsExactly("new");
+        for (int id = 0; id < 4; id++) {
+            ReplicaFolder folder = ReplicaFolder.of(parent.resolve("new"), id);
+            assertThat(Files.getPosixFilePermissions(folder.state().resolve("data.mdb")))
+                    .isEqualTo(PosixFilePermissions.fromString("rw-------"));
+            try (LmdbStateStore store = LmdbStateStore.open(folder.path(), Runnable::run, failure -> {})) {
+                assertThat(store.state().get(GREETING)).contains(Bytes.utf8("hello world"));
+                assertThat(store.state().scan(TimerTable.KEY_PREFIX, Bytes.EMPTY, 100))
+                        .extracting(StateView.Entry::key)
+                        .filteredOn(key ->
+                                TimerTable.owningClient(key, () -> Bytes.EMPTY).isPresent())
+                        .containsExactlyInAnyOrderElementsOf(timerKeys(1, "kept"));
+            }
+        }
+    }
+
+    @Test
+    void forgedValueLeavesNothingBehind(@TempDir Path temp) throws IOException {
+        String backup = Files.readString(old.resolve("backup"), StandardCharsets.ISO_8859_1);
+        Path forged = Files.writeString(
+                temp.resolve("forged"), backup.replace("hello world", "hello thief"), StandardCharsets.ISO_8859_1);
+
+        assertThat(restore(forged, "--accept-risks").err()).contains("do not match the state that the replicas signed");
+
+        assertThat(parent).isEmptyDirectory();
+    }
+
+    @Test
+    void refusedRiskLeavesNothingBehind() {
+        assertThat(restore(old.resolve("backup")).err()).contains("--accept-risks");
+
+        assertThat(parent).isEmptyDirectory();
+    }
+}
