@@ -8,7 +8,8 @@ import java.security.Security;
 
 /**
  * Per-thread SHA-256 engines. The {@link NativeProvider} needs no warm-up, but its call overhead exceeds the JDK's cost
- * of hashing a tree node, and each operation needs about six such hashes. Short inputs therefore use the JDK.
+ * of hashing a tree node, and each operation needs about six such hashes. Short inputs therefore use the JDK, unless the
+ * optimizing compiler is disabled, because only that compiler gives the JDK the CPU's hash instructions.
  */
 final class Sha256 {
     static final int SHORT_INPUT_BYTES_MAX = 256;
@@ -22,8 +23,10 @@ final class Sha256 {
     private Sha256() {
         try {
             longInputEngine = MessageDigest.getInstance(ALGORITHM);
+            // HotSpot reports -XX:TieredStopAtLevel=1 in this way.
+            boolean optimizes = !System.getProperty("java.vm.info", "").contains("emulated-client");
             // If the application installed its own provider, use that for all sizes.
-            Provider platform = NativeProvider.isRegisteredNative(longInputEngine.getProvider())
+            Provider platform = optimizes && NativeProvider.isRegisteredNative(longInputEngine.getProvider())
                     ? Security.getProvider("SUN")
                     : null;
             boolean hasSha256 = platform != null && platform.getService("MessageDigest", ALGORITHM) != null;

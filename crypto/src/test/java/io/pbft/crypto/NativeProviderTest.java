@@ -56,13 +56,24 @@ class NativeProviderTest {
     }
 
     @Test
-    void shortInputsAreHashedByTheJdk() throws Exception {
+    void shortInputsAreHashedByTheJdkOnlyWithTheOptimizingCompiler() throws Exception {
+        String library = "AmazonCorrettoCryptoProvider";
+        assertThat(enginesIn("mixed mode, sharing")).containsExactly(PLATFORM_DIGESTS, library);
+        assertThat(enginesIn("mixed mode, emulated-client, sharing")).containsExactly(library, library);
+    }
+
+    private static List<String> enginesIn(String vmInfo) throws Exception {
         FutureTask<List<String>> providers = new FutureTask<>(() -> List.of(
                 Sha256.engineFor(Sha256.SHORT_INPUT_BYTES_MAX).getProvider().getName(),
                 Sha256.engineFor(Sha256.SHORT_INPUT_BYTES_MAX + 1).getProvider().getName()));
-        // Use a new thread, because each thread caches its engines.
-        new Thread(providers).start();
-        assertThat(providers.get()).containsExactly(PLATFORM_DIGESTS, "AmazonCorrettoCryptoProvider");
+        String before = System.setProperty("java.vm.info", vmInfo);
+        try {
+            // Use a new thread, because each thread caches its engines.
+            new Thread(providers).start();
+            return providers.get();
+        } finally {
+            System.setProperty("java.vm.info", before);
+        }
     }
 
     @Test

@@ -7,7 +7,6 @@ import io.pbft.crypto.Bytes;
 import io.pbft.crypto.io.DurableFiles;
 import java.io.BufferedOutputStream;
 import java.io.DataInputStream;
-import java.io.DataOutputStream;
 import java.io.IOException;
 import java.io.InputStream;
 import java.io.OutputStream;
@@ -17,11 +16,9 @@ import java.nio.channels.FileChannel;
 import java.nio.file.Path;
 import java.nio.file.StandardOpenOption;
 import java.util.ArrayList;
+import java.util.Arrays;
 import java.util.List;
-import java.util.Map;
-import java.util.Optional;
 import java.util.PriorityQueue;
-import java.util.TreeMap;
 import java.util.zip.CRC32C;
 import org.jspecify.annotations.Nullable;
 
@@ -40,6 +37,12 @@ final class IndexChangeSorter implements AutoCloseable {
     private static final int BYTES_PER_CHANGE = 200;
 
     private static final int IO_BUFFER_BYTES = 64 << 10;
+
+    /** A change is one array, which is also its form in the file: checksum (4), key size (2), record size (4), key, record. */
+    private static final int KEY_SIZE_AT = Integer.BYTES;
+
+    private static final int RECORD_SIZE_AT = KEY_SIZE_AT + Short.BYTES;
+    private static final int KEY_AT = RECORD_SIZE_AT + Integer.BYTES;
     private static final int DELETION_MARKER = -1;
 
     /** Receives the sorted changes. */
@@ -50,7 +53,7 @@ final class IndexChangeSorter implements AutoCloseable {
 
     private final Path spillFile;
     private final int runBytesMax;
-    private TreeMap<Bytes, Optional<Bytes>> currentRun = new TreeMap<>();
+    private final List<byte[]> currentRun = new ArrayList<>();
     private long runBytes;
     private long changeCount;
 
@@ -73,9 +76,18 @@ final class IndexChangeSorter implements AutoCloseable {
 
     /** Adds a change. A null {@code record} is a deletion. Each key may be added only once. */
     void add(Bytes key, @Nullable Bytes record) {
-        currentRun.put(key, Optional.ofNullable(record));
+        byte[] change = new byte[KEY_AT + key.size() + (record == null ? 0 : record.size())];
+        ByteBuffer header = ByteBuffer.wrap(change)
+                .putShort(KEY_SIZE_AT, (short) key.size())
+                .putInt(RECORD_SIZE_AT, record == null ? DELETION_MARKER : record.size());
+        key.copyTo(change, KEY_AT);
+        if (record != null) {
+            record.copyTo(change, keyEnd(change));
+        }
+        header.putInt(0, checksum(change));
+        currentRun.add(change);
         changeCount++;
-        runBytes += BYTES_PER_CHANGE + key.size() + (record == null ? 0 : record.size());
+        runBytes += BYTES_PER_CHANGE + change.length;
         if (runBytes >= runBytesMax) {
             spill();
         }
@@ -98,44 +110,47 @@ final class IndexChangeSorter implements AutoCloseable {
                         StandardOpenOption.DELETE_ON_CLOSE);
                 channel = out;
             }
-            DataOutputStream data =
-                    new DataOutputStream(new BufferedOutputStream(new NonClosingStream(out), IO_BUFFER_BYTES));
-            for (Map.Entry<Bytes, Optional<Bytes>> change : currentRun.entrySet()) {
-                write(data, change.getKey(), change.getValue().orElse(null));
+            // The stream stays open, because closing it would close the channel.
+            OutputStream data = new BufferedOutputStream(Channels.newOutputStream(out), IO_BUFFER_BYTES);
+            currentRun.sort(IndexChangeSorter::compare);
+            for (byte[] change : currentRun) {
+                data.write(change);
             }
             data.flush();
             runEndOffsets.add(out.position());
         } catch (IOException e) {
             throw failure("cannot be written", e);
         }
-        currentRun = new TreeMap<>();
+        currentRun.clear();
         runBytes = 0;
     }
 
-    private static void write(DataOutputStream out, Bytes key, @Nullable Bytes record) throws IOException {
-        out.writeInt(checksum(key, record));
-        out.writeShort(key.size());
-        out.write(key.toByteArray());
-        out.writeInt(record == null ? DELETION_MARKER : record.size());
-        if (record != null) {
-            out.write(record.toByteArray());
-        }
+    private static int keyEnd(byte[] change) {
+        return KEY_AT + ((change[KEY_SIZE_AT] & 0xff) << Byte.SIZE | (change[KEY_SIZE_AT + 1] & 0xff));
     }
 
-    private static int checksum(Bytes key, @Nullable Bytes record) {
+    private static int compare(byte[] left, byte[] right) {
+        return Arrays.compareUnsigned(left, KEY_AT, keyEnd(left), right, KEY_AT, keyEnd(right));
+    }
+
+    private static int checksum(byte[] change) {
         CRC32C crc = new CRC32C();
-        key.addTo(crc);
-        crc.update(record == null ? 0 : 1);
-        if (record != null) {
-            record.addTo(crc);
-        }
+        crc.update(change, KEY_SIZE_AT, change.length - KEY_SIZE_AT);
         return (int) crc.getValue();
+    }
+
+    private static void emit(byte[] change, Sink sink) {
+        Bytes all = Bytes.wrap(change);
+        sink.accept(
+                all.view(KEY_AT, keyEnd(change)),
+                all.getInt(RECORD_SIZE_AT) == DELETION_MARKER ? null : all.view(keyEnd(change), change.length));
     }
 
     /** Passes all changes to the sink in ascending key order. May be called only once. */
     void forEach(Sink sink) {
         if (channel == null) {
-            currentRun.forEach((key, record) -> sink.accept(key, record.orElse(null)));
+            currentRun.sort(IndexChangeSorter::compare);
+            currentRun.forEach(change -> emit(change, sink));
             return;
         }
         spill();
@@ -150,7 +165,7 @@ final class IndexChangeSorter implements AutoCloseable {
         }
         while (!pieces.isEmpty()) {
             RunCursor least = pieces.remove();
-            sink.accept(least.lmdbKey, least.record);
+            emit(least.change, sink);
             if (least.advance()) {
                 pieces.add(least);
             }
@@ -178,8 +193,8 @@ final class IndexChangeSorter implements AutoCloseable {
     /** A cursor over one sorted run in the file. */
     private final class RunCursor implements Comparable<RunCursor> {
         private final DataInputStream in;
-        private Bytes lmdbKey = Bytes.EMPTY;
-        private @Nullable Bytes record;
+        private final byte[] header = new byte[KEY_AT];
+        private byte[] change = header;
 
         RunCursor(FileChannel channel, long from, long to) {
             this.in = new DataInputStream(new FileRangeStream(channel, from, to));
@@ -187,15 +202,17 @@ final class IndexChangeSorter implements AutoCloseable {
 
         boolean advance() {
             try {
-                int first = in.read();
-                if (first < 0) {
+                if (in.read(header, 0, 1) < 0) {
                     return false;
                 }
-                int checksum = first << 24 | in.readUnsignedByte() << 16 | in.readUnsignedShort();
-                lmdbKey = read(in.readUnsignedShort());
-                int size = in.readInt();
-                record = size == DELETION_MARKER ? null : read(size);
-                if (checksum != checksum(lmdbKey, record)) {
+                in.readFully(header, 1, KEY_AT - 1);
+                int size = Bytes.wrap(header).getInt(RECORD_SIZE_AT);
+                if (size < DELETION_MARKER || size > StateTree.VALUE_BYTES_MAX * 2) {
+                    throw new IOException("a size is wrong");
+                }
+                change = Arrays.copyOf(header, keyEnd(header) + Math.max(0, size));
+                in.readFully(change, KEY_AT, change.length - KEY_AT);
+                if (Bytes.wrap(change).getInt(0) != checksum(change)) {
                     throw new IOException("a checksum is wrong");
                 }
                 return true;
@@ -204,18 +221,9 @@ final class IndexChangeSorter implements AutoCloseable {
             }
         }
 
-        private Bytes read(int size) throws IOException {
-            if (size < 0 || size > StateTree.VALUE_BYTES_MAX * 2) {
-                throw new IOException("a size is wrong");
-            }
-            byte[] bytes = new byte[size];
-            in.readFully(bytes);
-            return Bytes.wrap(bytes);
-        }
-
         @Override
         public int compareTo(RunCursor other) {
-            return lmdbKey.compareTo(other.lmdbKey);
+            return compare(change, other.change);
         }
     }
 
@@ -262,25 +270,6 @@ final class IndexChangeSorter implements AutoCloseable {
             int size = Math.min(length, buffer.remaining());
             buffer.get(target, offset, size);
             return size;
-        }
-    }
-
-    /** Writes to the channel without closing it, because the runs are read from it later. */
-    private static final class NonClosingStream extends OutputStream {
-        private final OutputStream out;
-
-        NonClosingStream(FileChannel channel) {
-            this.out = Channels.newOutputStream(channel);
-        }
-
-        @Override
-        public void write(int octet) throws IOException {
-            out.write(octet);
-        }
-
-        @Override
-        public void write(byte[] bytes, int offset, int length) throws IOException {
-            out.write(bytes, offset, length);
         }
     }
 }

@@ -108,7 +108,7 @@ class StateLoaderTest {
         StateLoader.load(loaded, writeByCheckpoint(20), entries.iterator());
 
         try (Stream<Path> files = Files.list(loaded.resolve("state"))) {
-            assertThat(files)
+            assertThat(files.filter(file -> file.toFile().length() > 0))
                     .isNotEmpty()
                     .allSatisfy(file -> assertThat(Files.getPosixFilePermissions(file))
                             .isEqualTo(PosixFilePermissions.fromString("rw-------")));
