@@ -9,7 +9,7 @@ import org.jetbrains.annotations.ApiStatus;
  * The progress of a state transfer.
  *
  * @param seq the checkpoint being fetched
- * @param phase "FETCHING", or "INSTALLING" once all nodes have arrived
+ * @param phase "FETCHING", "INSTALLING" once all nodes have arrived, or "REPLAYING" while later batches are executed
  * @param bytesReceived the size of the state tree nodes received so far
  * @param bytesExpected the estimated total size, which may grow early in the transfer
  * @param entriesMissing the number of state entries under nodes that have not arrived

@@ -74,6 +74,9 @@ public final class LmdbStateStore implements StateStore {
     /** The approximate size of one transaction of an install or of the key index, which LMDB buffers outside the Java heap. */
     static final long TRANSACTION_BYTES = 32L << 20;
 
+    /** The log may grow by this multiple of a served checkpoint's size, provided that as much space remains free. */
+    static final int RETAINED_GROWTH_FACTOR = 2;
+
     private final LmdbEnvironment env;
     private final Executor callbackExecutor;
     private final StateWriterThread writer;
@@ -523,6 +526,16 @@ public final class LmdbStateStore implements StateStore {
             long first = firstStableSeq;
             writer.submit(() -> hasQuarantinedStates = QuarantinedStates.deleteSuperseded(env.directory(), first, seq));
         }
+    }
+
+    @Override
+    public boolean canAffordToRetain(long seq) {
+        StoredCheckpoints stored = currentReader.read(ReadView::checkpoints);
+        StoredCheckpoint old = stored.findBySeq(seq, retainedCheckpoints.certifiedRoot(seq));
+        // Addresses grow by at least the size of the records that are appended.
+        return old != null
+                && stored.lastAddress() - old.root().address() <= RETAINED_GROWTH_FACTOR * old.liveBytes()
+                && env.directory().toFile().getUsableSpace() >= RETAINED_GROWTH_FACTOR * old.liveBytes();
     }
 
     @Override

@@ -107,6 +107,11 @@ public interface StateStore extends AutoCloseable {
      */
     void markStable(long seq, Set<Long> served);
 
+    /** Returns whether the space that the checkpoint at {@code seq} ties up is small for this state and this disk. */
+    default boolean canAffordToRetain(long seq) {
+        return false;
+    }
+
     /**
      * Starts replacing the state with the checkpoint at {@code seq}, whose certified root is {@code root}. Nodes that
      * the store already has, also from an earlier transfer, are not requested again. A new transfer replaces the

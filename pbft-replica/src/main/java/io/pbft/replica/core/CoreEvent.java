@@ -34,6 +34,8 @@ public enum CoreEvent {
      * the remedy.
      */
     STATE_PARTS_LOST,
+    /** A state transfer started to store the later batches in order to execute them, or gave that up. */
+    STATE_REPLAY,
     DECISION_LEARNED,
     /** The replica reached the end of an era and is moving to the next era. */
     ERA_ENDED,

@@ -163,6 +163,15 @@ public sealed interface Input {
     /** An {@link Effect.TakeSnapshot} completed. The checkpoint is durable locally and has the given root. */
     record SnapshotTaken(long seq, Digest root) implements Input {}
 
+    /** A state transfer needs the decisions after {@code afterSeq}, which the core requests from {@code peer}. */
+    record DecisionsWanted(int peer, long afterSeq) implements Input {
+        /** The maximum number of decisions in one response. */
+        public static final int RESPONSE_MAX = 64;
+    }
+
+    /** A state transfer has computed its target and is writing it, so a later target would only delay its end. */
+    record TransferFinishing() implements Input {}
+
     /**
      * An {@link Effect.InstallState} completed. The checkpoint's state is now the local state and is durable.
      *

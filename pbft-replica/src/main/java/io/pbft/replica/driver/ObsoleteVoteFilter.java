@@ -55,6 +55,7 @@ public final class ObsoleteVoteFilter {
     private volatile long stableSeq;
 
     private volatile boolean farBehind;
+    private volatile long spooledSeq = Long.MAX_VALUE;
     private volatile long view;
     private volatile long certifiedOutcomeSeq;
 
@@ -76,6 +77,11 @@ public final class ObsoleteVoteFilter {
     /** Sets whether the replica is so far behind that it will not execute the batches currently being ordered. */
     void setFarBehind(boolean now) {
         farBehind = now;
+    }
+
+    /** Admits the decisions after {@code seq} even below the window, because a state transfer will execute them. */
+    void setSpooledSeq(long seq) {
+        spooledSeq = seq;
     }
 
     void setCertifiedOutcomeSeq(long seq) {
@@ -140,7 +146,7 @@ public final class ObsoleteVoteFilter {
             return farBehind || ((isOtherView || header.seq() <= stableSeq) && isExpensive(proposed.batch()));
         }
         if (message instanceof Decision decision) {
-            return decision.certificate().seq() <= stableSeq && isExpensive(decision.batch());
+            return decision.certificate().seq() <= Math.min(stableSeq, spooledSeq) && isExpensive(decision.batch());
         }
         if (message instanceof BatchBody body) {
             return !takeRequest(from, body.batch().digest()) && isExpensive(body.batch());

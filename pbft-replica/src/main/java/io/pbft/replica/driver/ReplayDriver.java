@@ -61,9 +61,34 @@ public final class ReplayDriver {
 
     /** Continues from the store's durable checkpoint, which must be the base of {@code era} or belong to that era. */
     public ReplayDriver(ClusterConfig genesis, ClusterConfig era, StateStore store, StateMachine stateMachine) {
-        int clients = era.administrators().exist() ? 0 : era.clients().size();
+        this(configOf(genesis, era), genesis.clusterId(), store, stateMachine);
+    }
+
+    /** Continues from the durable checkpoint of the member or learner that has this configuration. */
+    ReplayDriver(Config own, Digest clusterId, StateStore store, StateMachine stateMachine) {
         // Execution is the same on every member, so the driver takes the ID of any of them.
         Config config = new Config(
+                own.era().members().ids().get(0),
+                own.quorum(),
+                own.clients(),
+                own.parameters(),
+                own.terms(),
+                own.founders(),
+                own.era(),
+                List.of());
+        Recovered recovered = JournalRecovery.atEraBoundary(config, store, false);
+        this.store = store;
+        this.registry = new Registry(config);
+        this.state = new ReplicaState(config, recovered, registry);
+        this.execution = new Execution(state, registry, new Replies(state));
+        this.settings = new ActiveSettings(store, clusterId, config.era().genesisJars());
+        this.operationRunner = new OperationRunner(stateMachine, store, settings, failure -> onFailure.accept(failure));
+        execution.resetToCheckpoint(recovered.stateSeq(), recovered.stateRoot(), recovered.system());
+    }
+
+    private static Config configOf(ClusterConfig genesis, ClusterConfig era) {
+        int clients = era.administrators().exist() ? 0 : era.clients().size();
+        return new Config(
                 era.replicas().get(0).id(),
                 era.quorum(),
                 era.clients().size(),
@@ -72,14 +97,6 @@ public final class ReplayDriver {
                 GenesisRegistry.of(genesis),
                 era.era(),
                 List.of());
-        Recovered recovered = JournalRecovery.atEraBoundary(config, store, false);
-        this.store = store;
-        this.registry = new Registry(config);
-        this.state = new ReplicaState(config, recovered, registry);
-        this.execution = new Execution(state, registry, new Replies(state));
-        this.settings = new ActiveSettings(store, genesis.clusterId(), era.era().genesisJars());
-        this.operationRunner = new OperationRunner(stateMachine, store, settings, failure -> onFailure.accept(failure));
-        execution.resetToCheckpoint(recovered.stateSeq(), recovered.stateRoot(), recovered.system());
     }
 
     /** Executes the next sequence number, and returns the entry that a replica would add to its ledger. */

@@ -16,6 +16,7 @@ import io.pbft.protocol.membership.JarRules;
 import io.pbft.protocol.membership.Registration;
 import io.pbft.protocol.message.BatchFetch;
 import io.pbft.protocol.message.CheckpointCertificate;
+import io.pbft.protocol.message.Decision;
 import io.pbft.protocol.message.Message;
 import io.pbft.protocol.message.OutcomeCertificate;
 import io.pbft.protocol.message.Signed;
@@ -44,6 +45,8 @@ import io.pbft.replica.limits.CallWork;
 import io.pbft.replica.outcome.ConfirmedState;
 import io.pbft.replica.outcome.DivergentBatch;
 import io.pbft.replica.outcome.RecentBatches;
+import io.pbft.replica.transfer.MemorySpoolFile;
+import io.pbft.replica.transfer.SpoolFile;
 import io.pbft.replica.transfer.StateRefetcher;
 import io.pbft.replica.transfer.StateServer;
 import io.pbft.replica.transfer.StateSync;
@@ -90,8 +93,9 @@ public final class ReplicaDriver {
             Outbox outbox,
             DriverListener listener,
             Executor replyExecutor,
-            LedgerSink ledger) {
-        /** Creates the dependencies of a replica without a ledger. */
+            LedgerSink ledger,
+            SpoolFile spool) {
+        /** Creates the dependencies of a replica without a ledger, and without space to spool decisions. */
         public Dependencies(
                 Sealer sealer,
                 Journal journal,
@@ -100,7 +104,7 @@ public final class ReplicaDriver {
                 Outbox outbox,
                 DriverListener listener,
                 Executor replyExecutor) {
-            this(sealer, journal, store, stateMachine, outbox, listener, replyExecutor, LedgerSink.NONE);
+            this(sealer, journal, store, stateMachine, outbox, listener, replyExecutor, LedgerSink.NONE, new MemorySpoolFile(0));
         }
     }
 
@@ -125,7 +129,7 @@ public final class ReplicaDriver {
     private final QueryMeter queryMeter;
     private final OperationRunner queryRunner;
     private final ReadThrottle readThrottle;
-    private final StateSync stateSync;
+    private final StateTransfer transfer;
     private final StateServer stateServer;
     private final StateRefetcher stateRefetcher;
     private final ObsoleteVoteFilter obsoleteVotes;
@@ -190,14 +194,7 @@ public final class ReplicaDriver {
         StateSync.EventListener notes = (event, seq, detail) -> dependencies
                 .listener()
                 .onCoreEvent(new Effect.ReportEvent(event, core.report().view(), seq, detail));
-        this.stateSync = new StateSync(
-                config.self(),
-                config.era().members(),
-                tickMillis,
-                dependencies.store(),
-                dependencies.outbox(),
-                notes,
-                this::onStateInstalled);
+        this.transfer = new StateTransfer(config, dependencies, notes, this::handle, this::onStateInstalled);
         this.stateServer = new StateServer(dependencies.store(), dependencies.outbox(), tickMillis);
         this.stateRefetcher = new StateRefetcher(
                 config.self(), config.era().members(), tickMillis, dependencies.store(), dependencies.outbox(), notes);
@@ -226,7 +223,7 @@ public final class ReplicaDriver {
     public void halt(Throwable cause) {
         pendingInputs.clear();
         pendingEffects.clear();
-        stateSync.stop();
+        transfer.stop();
         if (!halted) {
             halted = true;
             dependencies.listener().onHalted(cause);
@@ -295,7 +292,7 @@ public final class ReplicaDriver {
 
     /** Returns the progress of the current state transfer, if any. Must be called on the driver's thread. */
     public Optional<TransferReport> transferReport() {
-        return stateSync.report();
+        return transfer.report();
     }
 
     /** See {@link Core#registrationsAt}. Must be called on the driver's thread. */
@@ -339,7 +336,7 @@ public final class ReplicaDriver {
      * execution after the first report, and halt on the second, which it no longer expects.
      */
     private void onKeptStateWritten(Input.StateInstalled state) {
-        if (!stateSync.isActive()) {
+        if (!transfer.isActive()) {
             onStateInstalled(state);
         }
     }
@@ -400,7 +397,7 @@ public final class ReplicaDriver {
         dependencies.listener().onEraEnded(proof);
         pendingInputs.clear();
         pendingEffects.clear();
-        stateSync.stop();
+        transfer.stop();
         halted = true;
     }
 
@@ -409,13 +406,14 @@ public final class ReplicaDriver {
      * Returns whether the input was consumed.
      */
     private boolean handleStateTransfer(Input input) {
-        if (input instanceof Input.Tick) {
+        if (input instanceof Input.Tick tick) {
             readThrottle.tick(this::runQueuedQuery);
-            stateSync.tick();
+            transfer.tick(tick.wallMillis());
+            obsoleteVotes.setSpooledSeq(transfer.spooledSeq());
             obsoleteVotes.setFarBehind(
-                    stateSync.isTargetOutdated() && core.report().status() == ReplicaReport.Status.REJOINING);
+                    transfer.isBehindTarget() && core.report().status() == ReplicaReport.Status.REJOINING);
             stateServer.tick();
-            if (!stateSync.isActive()) {
+            if (!transfer.isActive()) {
                 stateRefetcher.tick();
             }
             return false;
@@ -423,14 +421,17 @@ public final class ReplicaDriver {
         if (!(input instanceof Input.Received received)) {
             return false;
         }
+        if (received.message().message() instanceof Decision decision) {
+            transfer.onDecision(decision);
+        }
         if (received.message().message() instanceof StateFetch fetch) {
             stateServer.onFetch(received.message().from().index(), fetch);
             return true;
         }
         if (received.message().message() instanceof StateNodes nodes) {
             int from = received.message().from().index();
-            if (stateSync.isActive()) {
-                stateSync.onNodes(from, nodes);
+            if (transfer.isActive()) {
+                transfer.onNodes(from, nodes);
             } else {
                 stateRefetcher.onNodes(from, nodes);
             }
@@ -479,8 +480,7 @@ public final class ReplicaDriver {
                             root -> handle(new Input.SnapshotTaken(e.seq(), root)));
         } else if (effect instanceof Effect.InstallState e) {
             readThrottle.dropQueued();
-            stateSync.keep(e.kept());
-            stateSync.startOrRetarget(e.checkpoint());
+            transfer.setTarget(e.checkpoint(), e.kept());
         } else if (effect instanceof Effect.InstallKeptState e) {
             readThrottle.dropQueued();
             dependencies.ledger().flushBeforeNextCheckpoint(dependencies.store());

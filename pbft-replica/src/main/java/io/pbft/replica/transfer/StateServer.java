@@ -26,9 +26,9 @@ import java.util.function.BiFunction;
  * retries them.
  *
  * <p><b>Retention</b> (rule: served states stay). A checkpoint that was recently requested is retained when later ones
- * become stable, for at most {@link #RETENTION_MILLIS_MAX}. The limit exists because retaining a checkpoint grows the file
- * by everything that has changed since. A peer that has not finished by then switches to a later checkpoint and fetches
- * the difference.
+ * become stable. That grows the file by everything that has changed since, so after {@link #RETENTION_MILLIS_MAX} it
+ * is retained only while the store can afford it. A peer that has not finished by then switches to a later checkpoint
+ * and fetches the difference. Each peer retains one checkpoint, so a faulty one cannot displace that of a correct one.
  *
  * <p><b>Partial checkpoints.</b> A checkpoint that this replica is still fetching is served as far as it has arrived,
  * because if all replicas have lost their states, each has parts that its peers need. Missing nodes are omitted. If all
@@ -51,7 +51,7 @@ public final class StateServer {
     /** How long a checkpoint is retained after the last request for it. */
     static final int IDLE_RETENTION_MILLIS = 2_000;
 
-    /** The maximum time that a checkpoint is retained after the first request for it. */
+    /** How long after its first request a checkpoint is retained regardless of the space that this costs. */
     static final int RETENTION_MILLIS_MAX = 30_000;
 
     private final StateStore store;
@@ -69,6 +69,9 @@ public final class StateServer {
     private record CheckpointUse(long firstTick, long lastTick) {}
 
     private final TreeMap<Long, CheckpointUse> servedCheckpoints = new TreeMap<>();
+
+    /** The checkpoint that was last served to each peer. */
+    private final TreeMap<Integer, Long> lastServedSeqs = new TreeMap<>();
 
     public StateServer(StateStore store, Outbox outbox, int tickMillis) {
         this.store = store;
@@ -100,7 +103,8 @@ public final class StateServer {
         servedCheckpoints.values().removeIf(use -> tick - use.lastTick() > idleRetentionTicks);
         TreeSet<Long> inUse = new TreeSet<>();
         servedCheckpoints.forEach((seq, use) -> {
-            if (tick - use.firstTick() <= retentionTicksMax) {
+            boolean isAffordable = tick - use.firstTick() <= retentionTicksMax || store.canAffordToRetain(seq);
+            if (lastServedSeqs.containsValue(seq) && isAffordable) {
                 inUse.add(seq);
             }
         });
@@ -125,6 +129,7 @@ public final class StateServer {
         boolean held = store.hasCheckpoint(request.seq());
         List<StateNodes.Node> nodes = lookUpNodes(request, held ? store::node : store::fetchedNode);
         if (held) {
+            lastServedSeqs.put(to, request.seq());
             servedCheckpoints.merge(
                     request.seq(),
                     new CheckpointUse(tick, tick),

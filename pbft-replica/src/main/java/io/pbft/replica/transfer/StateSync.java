@@ -229,8 +229,7 @@ public final class StateSync {
     /** Sets a new target, which replaces the current one either immediately or after a delay. */
     public void startOrRetarget(CheckpointCertificate target) {
         StateInstall current = currentInstall;
-        // Checkpoint 0 has no votes, so its certificate contains no root.
-        Digest root = target.seq() == 0 ? StateStore.INITIAL_ROOT : target.state();
+        Digest root = rootOf(target);
         if (installing
                 && current != null
                 && current.seq() == target.seq()
@@ -239,10 +238,16 @@ public final class StateSync {
             deferredTarget = null;
             return;
         }
-        if (installing || (current != null && target.seq() > current.seq() && shouldKeepTarget(current))) {
+        if (installing || (current != null && target.seq() > current.seq() && shouldKeepTarget())) {
             deferredTarget = target;
             return;
         }
+        switchTo(target);
+    }
+
+    /** Replaces the current target immediately. No state may be being installed. */
+    public void switchTo(CheckpointCertificate target) {
+        StateInstall current = currentInstall;
         deferredTarget = null;
         if (current == null) {
             urgency.onTransferStarted(tick);
@@ -264,21 +269,40 @@ public final class StateSync {
         missingNodes.clear();
         isStalled = false;
         stallReportTick = tick + stallTicks;
-        currentInstall = store.install(target.seq(), root, kept);
+        currentInstall = store.install(target.seq(), rootOf(target), kept);
         fetchOrInstall();
+    }
+
+    private static Digest rootOf(CheckpointCertificate checkpoint) {
+        // Checkpoint 0 has no votes, so its certificate contains no root.
+        return checkpoint.seq() == 0 ? StateStore.INITIAL_ROOT : checkpoint.state();
     }
 
     /**
      * Returns whether to keep the current target despite a later one. This requires that a correct source still has it,
      * as far as is known. Changes made in the meantime are then fetched once instead of at every checkpoint.
      */
-    private boolean shouldKeepTarget(StateInstall current) {
+    private boolean shouldKeepTarget() {
+        return urgency.mayKeepTarget(tick, roundTripTicks()) && isTargetServed();
+    }
+
+    /** Returns whether a correct source still has the current target, as far as is known. */
+    public boolean isTargetServed() {
+        long seq = currentInstall == null ? -1 : currentInstall.seq();
         long holders = sources.stream()
-                .filter(source ->
-                        source.lastSuppliedSeq == current.seq() && source.stillHasCheckpoint && !source.isBanned())
+                .filter(source -> source.lastSuppliedSeq == seq && source.stillHasCheckpoint && !source.isBanned())
                 .count();
-        return urgency.mayKeepTarget(tick, Math.max(0, scaledMedianRoundTrip()) / StateSource.ROUND_TRIP_SCALE)
-                && holders > faultyMax;
+        return holders > faultyMax;
+    }
+
+    /** Returns the typical round trip to a source, or 0 if it is unknown. */
+    public long roundTripTicks() {
+        return Math.max(0, scaledMedianRoundTrip()) / StateSource.ROUND_TRIP_SCALE;
+    }
+
+    /** Returns whether a state is being fetched and not installed yet. */
+    public boolean isFetching() {
+        return currentInstall != null && !installing;
     }
 
     /** Returns the bytes received since the transfer started, across all targets. */
@@ -412,7 +436,7 @@ public final class StateSync {
             }
         }
         CheckpointCertificate later = deferredTarget;
-        if (later != null && !shouldKeepTarget(current)) {
+        if (later != null && !shouldKeepTarget()) {
             startOrRetarget(later);
             return;
         }

@@ -33,6 +33,7 @@ import io.pbft.replica.driver.ReplicaDriver;
 import io.pbft.replica.journal.JournalRecovery;
 import io.pbft.replica.server.disk.LostVoteDetector;
 import io.pbft.replica.server.net.MessageCounters;
+import io.pbft.replica.transfer.MemorySpoolFile;
 import io.pbft.simulator.NodeFault;
 import io.pbft.simulator.check.CoverageProbes;
 import io.pbft.simulator.model.StepRecorder;
@@ -51,6 +52,9 @@ import java.util.function.Consumer;
 final class SimProcess {
     /** The process's access to its disk and the network. */
     record Resources(SimJournal journal, StateStore store, Outbox outbox, Consumer<Throwable> onHalt) {}
+
+    /** Small enough that a long transfer fills the spool. */
+    private static final long SPOOL_BYTES_MAX = 1 << 20;
 
     private final World world;
     private final ProcessHost host;
@@ -139,7 +143,8 @@ final class SimProcess {
                         gate,
                         new Listener(),
                         Runnable::run,
-                        host.ledger().open(config, recovered, this::halt)),
+                        host.ledger().open(config, recovered, this::halt),
+                        new MemorySpoolFile(SPOOL_BYTES_MAX)),
                 world.readBudgetBytes());
     }
 

@@ -122,6 +122,11 @@ public final class StateReplacement {
         startPendingTransfer(out);
     }
 
+    /** Keeps the target of the running transfer for as long as if it had just been set. */
+    public void postponeRetarget() {
+        transferTrigger.restartRetargetTimer();
+    }
+
     /** Starts the pending state transfer, unless a batch is still executing on the old state. */
     public void startPendingTransfer(Effects out) {
         if (transferTrigger.startRequestedTransfer(checkpoints.signer.signedRoots(), out)) {

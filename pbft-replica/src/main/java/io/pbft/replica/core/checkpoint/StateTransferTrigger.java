@@ -99,6 +99,10 @@ final class StateTransferTrigger {
         }
     }
 
+    void restartRetargetTimer() {
+        transferStartTick = state.currentTick();
+    }
+
     void resetIdleIntervals() {
         idleIntervals = 0;
         weakSeq = 0;

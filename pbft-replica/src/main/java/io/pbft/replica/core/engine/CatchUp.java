@@ -22,6 +22,7 @@ import io.pbft.replica.core.CoreEvent;
 import io.pbft.replica.core.Effect;
 import io.pbft.replica.core.Effects;
 import io.pbft.replica.core.IgnoreReason;
+import io.pbft.replica.core.Input;
 import io.pbft.replica.core.ReplicaReport;
 import io.pbft.replica.core.checkpoint.Checkpoints;
 import io.pbft.replica.core.checkpoint.IdleCheckpointTrigger;
@@ -48,8 +49,7 @@ import org.jspecify.annotations.Nullable;
  * the NEW-VIEW. If execution stalls, every replica resends its votes for unexecuted sequence numbers. Not thread-safe.
  */
 final class CatchUp {
-    /** The maximum number of decisions in one response. */
-    static final int DECISIONS_PER_RESPONSE = 64;
+    static final int DECISIONS_PER_RESPONSE = Input.DecisionsWanted.RESPONSE_MAX;
 
     /** The approximate size of a signed vote. */
     private static final long VOTE_BYTES = 114;
@@ -99,6 +99,8 @@ final class CatchUp {
 
     /** When each learner's STATUS was last handled. */
     private final TreeMap<Integer, Long> learnerStatusTicks = new TreeMap<>();
+
+    private final TreeMap<Integer, Peer> learners = new TreeMap<>();
 
     private long lastIntervalExecutedSeq;
 
@@ -270,7 +272,7 @@ final class CatchUp {
             out.add(new Effect.Send(ReplicaState.replicaNode(from), new StableProof(state.stableCheckpoint())));
         }
         if (!status.isResponse()) {
-            sendDecisions(from, status, out);
+            sendDecisions(from, peer, status, out);
         }
     }
 
@@ -279,8 +281,7 @@ final class CatchUp {
      * per tick, and the same decisions are not sent twice within half a status interval. If they are lost, the replica
      * asks a different peer one interval later.
      */
-    private void sendDecisions(int from, Status status, Effects out) {
-        Peer peer = peers[from];
+    private void sendDecisions(int from, Peer peer, Status status, Effects out) {
         if (peer.lastResponseTick != state.currentTick()) {
             peer.lastResponseTick = state.currentTick();
             peer.responsesThisTick = 0;
@@ -359,15 +360,31 @@ final class CatchUp {
         decisionRequester.onPrePrepare(from, proposed.prePrepare().statement().seq());
     }
 
+    /**
+     * Requests decisions for a state transfer. A STATUS can name them only by claiming that the earlier ones are executed,
+     * so the true STATUS follows immediately.
+     */
+    void requestDecisionsForTransfer(Input.DecisionsWanted wanted, Effects out) {
+        Status own = localStatus(true);
+        Status request =
+                new Status(own.view(), own.changingView(), wanted.afterSeq(), own.stableSeq(), false, own.awaitedSeq());
+        out.add(new Effect.Send(ReplicaState.replicaNode(wanted.peer()), request));
+        out.add(new Effect.Send(ReplicaState.replicaNode(wanted.peer()), own));
+    }
+
     void requestMoreDecisionsIfDue(Effects out) {
         decisionRequester.requestMoreIfDue(out);
     }
 
     /**
-     * Handles a learner's STATUS, at most once per status interval. The learner receives only the proof of a checkpoint
-     * to copy or an era transition proof.
+     * Handles a learner's STATUS. The learner receives the decisions that it requests for its state transfer. At most once
+     * per status interval, it also receives the proof of a checkpoint to copy or an era transition proof.
      */
     void onLearnerStatus(int from, Status status, Effects out) {
+        if (!status.isResponse() && Era.of(status.view()) == state.config.era().number()) {
+            sendDecisions(from, learners.computeIfAbsent(from, learner -> new Peer()), status, out);
+            return;
+        }
         Long last = learnerStatusTicks.get(from);
         if (last != null && state.currentTick() - last < statusIntervalTicks) {
             return;

@@ -2,6 +2,7 @@ package io.pbft.replica.core.engine;
 
 import io.pbft.crypto.Digest;
 import io.pbft.protocol.Link;
+import io.pbft.protocol.NodeId;
 import io.pbft.protocol.membership.AdminOperation;
 import io.pbft.protocol.membership.LearnerIds;
 import io.pbft.protocol.message.CheckpointCertificate;
@@ -47,6 +48,9 @@ public final class Learner implements Core {
     /** After this long, a transfer switches to a newer checkpoint, because the peers may have discarded the old one. */
     private static final int RETARGET_MILLIS = 10_000;
 
+    /** A transfer that executes the later batches must end near the peers, so it switches after this many status intervals. */
+    private static final int REPLAY_RETARGET_INTERVALS = 3;
+
     /**
      * The learner opens a new session after this many "ready" requests. If the cluster executes the request too early,
      * it has no effect. Repeating it in the same session does not help, because the client table treats every copy as a
@@ -73,6 +77,7 @@ public final class Learner implements Core {
 
     private @Nullable CheckpointCertificate transferTarget;
     private long transferStartTick;
+    private int retargetMillis = RETARGET_MILLIS;
     private long readyReportCount;
 
     /** Creates a learner that resumes from the state it copied before its last restart. */
@@ -94,6 +99,12 @@ public final class Learner implements Core {
             onReceived(received.message().from().index(), received.message().message(), out);
         } else if (input instanceof Input.StateInstalled installed) {
             onInstalled(installed, out);
+        } else if (input instanceof Input.DecisionsWanted wanted) {
+            retargetMillis = REPLAY_RETARGET_INTERVALS * config.parameters().statusIntervalMillis();
+            Status request = new Status(config.era().firstView(), false, wanted.afterSeq(), latestStable.seq(), false);
+            out.add(new Effect.Send(NodeId.replica(wanted.peer()), request));
+        } else if (input instanceof Input.TransferFinishing) {
+            transferStartTick = tick;
         }
     }
 
@@ -150,7 +161,7 @@ public final class Learner implements Core {
         // ones have discarded. That member alone would then set the pace of the transfer, so switch immediately
         // (rule: slow progress).
         boolean mayKeepTarget = provingMembers.size() >= config.quorum().weak()
-                && (tick - transferStartTick) * config.parameters().tickMillis() < RETARGET_MILLIS;
+                && (tick - transferStartTick) * config.parameters().tickMillis() < retargetMillis;
         boolean shouldWait = activeTarget != null && (activeTarget.seq() == latestStable.seq() || mayKeepTarget);
         if (shouldWait || latestStable.seq() <= stateSeq || isReady()) {
             return;

@@ -251,6 +251,10 @@ public final class Replica implements Core {
             checkpoints.onSnapshotTaken(taken, out);
         } else if (input instanceof Input.StateInstalled installed) {
             checkpoints.replacement.onStateInstalled(installed, out);
+        } else if (input instanceof Input.DecisionsWanted wanted) {
+            catchUp.requestDecisionsForTransfer(wanted, out);
+        } else if (input instanceof Input.TransferFinishing) {
+            checkpoints.replacement.postponeRetarget();
         } else if (input instanceof Input.ConnectionChanged connection) {
             catchUp.onConnectionChanged(connection.replica(), connection.up(), out);
         } else if (input instanceof Input.PeerHeard heard) {

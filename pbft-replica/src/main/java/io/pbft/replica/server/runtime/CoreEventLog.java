@@ -40,6 +40,7 @@ final class CoreEventLog {
                     VIEW_CHANGE_TIMED_OUT,
                     STATE_TRANSFER_STARTED,
                     STATE_TRANSFER_FINISHED,
+                    STATE_REPLAY,
                     WENT_BACK,
                     ERA_ENDED,
                     ADMINISTRATORS_BEGAN,

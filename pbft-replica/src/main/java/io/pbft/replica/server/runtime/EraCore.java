@@ -18,6 +18,7 @@ import io.pbft.replica.host.limits.ServiceCallTracker;
 import io.pbft.replica.server.Corruption;
 import io.pbft.replica.server.ReplicaServer;
 import io.pbft.replica.server.admin.ServiceMetrics;
+import io.pbft.replica.server.disk.DiskSpoolFile;
 import io.pbft.replica.server.disk.LostVoteDetector;
 import io.pbft.replica.server.disk.Storage;
 import io.pbft.replica.server.files.DirectoryMarkers;
@@ -44,6 +45,7 @@ final class EraCore {
     private final ReplyThreads replyThreads;
     private final Supplier<EraMonitoring> monitoring;
     private final ReplicaDriver driver;
+    private final DiskSpoolFile spool;
     private final CoreLoop loop;
     private final CoreThread thread;
     private final AtomicBoolean closing = new AtomicBoolean();
@@ -66,6 +68,7 @@ final class EraCore {
         this.outbox = outbox;
         this.replyThreads = replyThreads;
         this.monitoring = monitoring;
+        this.spool = new DiskSpoolFile(context.directory.path());
         boolean hasRejoined = DirectoryMarkers.hasRejoined(
                 context.directory, start.config().era().number());
         LostVoteDetector ownVotes = new LostVoteDetector(context.id, start.recovered(), hasRejoined);
@@ -102,7 +105,8 @@ final class EraCore {
                 parts.outbox(),
                 listener,
                 this::runReplyTask,
-                context.ledger.map(LedgerSink.class::cast).orElse(LedgerSink.NONE));
+                context.ledger.map(LedgerSink.class::cast).orElse(LedgerSink.NONE),
+                spool);
         return new ReplicaDriver(start.config(), parts.core(), start.recovered().reserved(), seams);
     }
 
@@ -258,6 +262,7 @@ final class EraCore {
             } catch (Throwable cause) {
                 driver.halt(cause);
             }
+            spool.clear();
             closeResources.run();
         };
         if (stopCoreThread()) {
