@@ -25,6 +25,7 @@ import io.pbft.replica.core.Config;
 import io.pbft.replica.core.Effect;
 import io.pbft.replica.core.Input;
 import io.pbft.replica.core.Reservation;
+import io.pbft.replica.transfer.MemorySpoolFile;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
@@ -139,7 +140,7 @@ public final class DriverFixture {
             }
         };
         return new ReplicaDriver.Dependencies(
-                sealer(NodeId.replica(0)), journal, usedStore, stateMachine, outbox, listener, Runnable::run, ledger);
+                sealer(NodeId.replica(0)), journal, usedStore, stateMachine, outbox, listener, Runnable::run, ledger, new MemorySpoolFile(1 << 20));
     }
 
     public static StateMachine machine(Apply apply) {

@@ -36,6 +36,7 @@ public final class CoverageProbes {
     static final String VIEW_ENTERED_DIRECTLY = "a replica enters a view without having left the one before";
     static final String TRANSFER_IN_VIEW_CHANGE = "a state transfer begins during a view change";
     static final String TRANSFER_RETARGETED = "a state transfer gets a newer target";
+    public static final String TRANSFER_REPLAYED = "a state transfer computes a checkpoint from spooled decisions";
     static final String CHECKPOINT_AT_NULL_REQUEST = "a checkpoint is taken at a null request";
     static final String SECOND_BATCH_IN_LATER_VIEW =
             "a replica agrees to a second batch at the same number, in a later view";
@@ -68,6 +69,7 @@ public final class CoverageProbes {
             VIEW_ENTERED_DIRECTLY,
             TRANSFER_IN_VIEW_CHANGE,
             TRANSFER_RETARGETED,
+            TRANSFER_REPLAYED,
             CHECKPOINT_AT_NULL_REQUEST,
             SECOND_BATCH_IN_LATER_VIEW,
             CONFLICTING_PREPARES,

@@ -33,6 +33,7 @@ import java.util.function.Supplier;
  * <li>It never has to fetch a batch that it prepared (rule: batches before the view).
  * <li>Its reservation, which covers votes that it may have sent and lost, only grows within a view. A graceful shutdown
  * may shrink it because all votes are then durable, but the reservation of an earlier process must remain.
+ * <li>Its state transfer replays no batch beyond a checkpoint whose proof is durable (rule: replayed transfer).
  * <li>It answers an up-to-date read only after executing every sequence number for which it had journaled a COMMIT when
  * the read arrived (SRDS'21, docs/explanation/differences.md).
  * </ul>
@@ -62,6 +63,9 @@ final class DurableStateCheck {
 
         /** By sequence number, the last certificate that the core submitted to the journal. */
         final TreeMap<Long, PreparedBatch> submittedCertificates = new TreeMap<>();
+
+        /** The highest checkpoint whose proof is durable. */
+        long stableSeq;
 
         Reservation reservation = Reservation.NONE;
 
@@ -139,8 +143,17 @@ final class DurableStateCheck {
                                 + " in view " + Era.text(next.view()));
                 bound.reservation = next;
             }
-            case PROPOSAL, CHECKPOINT, STABLE, OUTCOME, CONFIRMED -> {}
+            case STABLE -> bound.stableSeq = Math.max(bound.stableSeq, Codec.decodeCheckpointCertificate(entry.content()).seq());
+            case PROPOSAL, CHECKPOINT, OUTCOME, CONFIRMED -> {}
         }
+    }
+
+    void onReplayedCheckpoint(int replica, long seq) {
+        long stableSeq = stateOf(replica).stableSeq;
+        require(
+                seq <= stableSeq,
+                () -> "replica " + replica + " stored the replayed checkpoint " + seq
+                        + ", but its journal proves only that checkpoint " + stableSeq + " is stable");
     }
 
     private void checkVote(int replica, DurableState bound, JournalEntry entry) {

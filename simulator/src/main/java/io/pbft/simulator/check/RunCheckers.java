@@ -552,6 +552,15 @@ public final class RunCheckers implements RunObserver {
     }
 
     @Override
+    public void onReplayedCheckpoint(int replica, long seq, Digest state, boolean isMember) {
+        world.hitProbe(CoverageProbes.TRANSFER_REPLAYED);
+        onCheckpoint(replica, seq, state);
+        if (isMember) {
+            durableStateCheck.onReplayedCheckpoint(replica, seq);
+        }
+    }
+
+    @Override
     public void onDivergedState(Digest state) {
         checkpointCheck.onDivergedState(state);
     }

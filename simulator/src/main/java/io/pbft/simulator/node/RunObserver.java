@@ -80,6 +80,9 @@ public interface RunObserver {
 
     void onCheckpoint(int replica, long seq, Digest state);
 
+    /** A state transfer has stored a checkpoint that it computed from decisions. */
+    void onReplayedCheckpoint(int replica, long seq, Digest state, boolean isMember);
+
     /** A correct or faulty replica stored a checkpoint whose state a wrong version of the service has changed. */
     void onDivergedState(Digest state);
 

@@ -74,6 +74,9 @@ final class SimProcess {
     private boolean ended;
     private boolean isRejoining;
 
+    /** The store's checkpoint as last seen while a state transfer was replaying, or 0. */
+    private long lastReplayedSeq;
+
     /** The duration of the running batch, or 0 once it has elapsed. */
     private long busyMillis;
 
@@ -181,7 +184,20 @@ final class SimProcess {
     }
 
     void handle(Input input) {
+        reportReplayedCheckpoint();
         driver.handle(input);
+    }
+
+    private void reportReplayedCheckpoint() {
+        boolean isReplaying = driver.transferReport()
+                .filter(transfer -> transfer.phase().equals("REPLAYING"))
+                .isPresent();
+        long seq = isReplaying ? resources.store().durableSeq() : 0;
+        if (lastReplayedSeq > 0 && seq > lastReplayedSeq && host.isCorrect()) {
+            observer.onReplayedCheckpoint(
+                    host.index(), seq, resources.store().durableRoot(), era.members().has(host.index()));
+        }
+        lastReplayedSeq = seq;
     }
 
     /** Returns whether a vote is obsolete. A server skips such votes unless its verifiers run ahead of its core. */
