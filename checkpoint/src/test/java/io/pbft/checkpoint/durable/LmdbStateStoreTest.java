@@ -85,6 +85,25 @@ public class LmdbStateStoreTest extends StateStoreContract {
     }
 
     @Test
+    void oldCheckpointIsAffordableUntilTheLogHasOutgrownIt() {
+        try (LmdbStateStore store = open()) {
+            List<Boolean> affordable = new ArrayList<>();
+            for (long seq = 1; seq <= 4; seq++) {
+                // Each checkpoint after the first replaces three quarters of the state.
+                for (int i = 0; i < (seq == 1 ? 4_000 : 3_000); i++) {
+                    store.state().put(utf8("k" + i), utf8((seq + " " + i).repeat(300).substring(0, 900)));
+                }
+                store.takeCheckpoint(seq, Map.of(), root -> {});
+                settle();
+                affordable.add(store.canAffordToRetain(1));
+            }
+            assertThat(affordable).startsWith(true, true).endsWith(false);
+            assertThat(store.canAffordToRetain(4)).isTrue();
+            assertThat(store.canAffordToRetain(5)).isFalse();
+        }
+    }
+
+    @Test
     void severalCheckpointsMayBeInFlight() {
         List<Long> durable = new ArrayList<>();
         Bytes key = utf8("k");

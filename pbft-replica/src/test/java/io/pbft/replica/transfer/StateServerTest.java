@@ -127,6 +127,18 @@ class StateServerTest {
     }
 
     @Test
+    void peerThatRequestsEveryCheckpointDoesNotDisplaceThatOfADifferentPeer() {
+        server.onFetch(2, new StateFetch(SEQ, List.of(Bytes.EMPTY)));
+        for (int i = 2; i <= 20; i++) {
+            checkpoint(i * SEQ);
+            server.onFetch(1, new StateFetch(i * SEQ, List.of(Bytes.EMPTY)));
+            server.releaseOldCheckpoints(new CheckpointCertificate(i * SEQ, store.durableRoot(), List.of()));
+        }
+        assertThat(store.hasCheckpoint(SEQ)).isTrue();
+        assertThat(store.hasCheckpoint(18 * SEQ)).isFalse();
+    }
+
+    @Test
     void retentionOfAServedCheckpointIsLimited() {
         for (int millis = 0; millis <= StateServer.RETENTION_MILLIS_MAX; millis += 1_000) {
             server.onFetch(2, value());
