@@ -695,7 +695,7 @@ public final class ReplicaDriver {
 
     private void journalStableCheckpoint(CheckpointCertificate stable) {
         obsoleteVotes.onCheckpointStable(stable.seq());
-        dependencies.journal().append(() -> List.of(PromiseSealer.stableCheckpointEntry(stable)), () -> {});
+        dependencies.journal().append(() -> List.of(PromiseSealer.stableCheckpointEntry(stable)), () -> transfer.onStableProofDurable(stable.seq()));
         if (!config.isCheckpoint(stable.seq())) {
             // A checkpoint outside the regular intervals may be the end of a repair. Replicas do not vote on outcomes
             // during a repair, so this proof may be the only record that the repaired outcomes are confirmed. If the

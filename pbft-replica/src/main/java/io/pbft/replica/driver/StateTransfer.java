@@ -11,7 +11,6 @@ import io.pbft.replica.core.CoreEvent;
 import io.pbft.replica.core.Input;
 import io.pbft.replica.transfer.DecisionSpool;
 import io.pbft.replica.transfer.StateSync;
-import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.function.Consumer;
@@ -29,7 +28,7 @@ import org.jspecify.annotations.Nullable;
  * fetched instead, and a new attempt follows after a delay that doubles.
  */
 final class StateTransfer {
-    /** The time for collecting the decisions up to a target. After it, the peers are assumed to have discarded them. */
+    /** How long the replica waits for the decisions up to a target, and for the proof that the target is stable. */
     static final int COLLECT_MILLIS_MAX = 5_000;
 
     static final int FIRST_RETRY_MILLIS = 10_000;
@@ -44,11 +43,12 @@ final class StateTransfer {
 
     private CheckpointCertificate target = CheckpointCertificate.GENESIS;
 
-    /** Whether the target is the stable checkpoint, and the replica has signed no later state that it must retain. */
-    private boolean mayReplayToTarget;
+    /** Whether the replica has signed a state above its stable checkpoint, which a replay would discard. */
+    private boolean hasSignedStates;
 
     private long firstTargetSeq;
     private long tick;
+    private long lastActiveTick = -1;
     private long nextAttemptTick;
     private long retryTicks;
 
@@ -57,15 +57,15 @@ final class StateTransfer {
     private Optional<TransferReport> baseReport = Optional.empty();
     private @Nullable SpoolReplay replay;
 
-    /** The oldest target that the spool has not reached, and since when it is awaited. */
+    /** The oldest target that may not be replayed yet, and since when it is awaited. */
     private long awaitedSeq;
 
     private long awaitedSinceTick;
 
-    /** The last target that the spool has reached. */
-    private long reachedSeq;
+    /** The highest stable checkpoint whose proof is durable. */
+    private long provenSeq;
 
-    /** The last such target whose proof is durable. */
+    /** The last target that both the spool and {@link #provenSeq} have reached. */
     private long replayLimit;
 
     StateTransfer(
@@ -92,13 +92,18 @@ final class StateTransfer {
 
     /** Sets the target; see {@link io.pbft.replica.core.Effect.InstallState}. */
     void setTarget(CheckpointCertificate next, Map<Long, Digest> kept) {
-        if (!isActive()) {
+        // A transfer that directly follows an outdated one continues it.
+        if (!isActive() && tick > lastActiveTick) {
             firstTargetSeq = next.seq();
             nextAttemptTick = tick;
             retryTicks = ticks(FIRST_RETRY_MILLIS);
         }
-        mayReplayToTarget = kept.keySet().stream().allMatch(seq -> seq == next.seq());
-        boolean keepsBase = isSpooling && mayReplayToTarget && next.seq() >= target.seq();
+        if (!config.era().members().has(config.self())) {
+            // A learner casts no votes and journals no proofs.
+            provenSeq = next.seq();
+        }
+        hasSignedStates = kept.size() > 1;
+        boolean keepsBase = isSpooling && !hasSignedStates && next.seq() > baseSeq && next.seq() >= target.seq();
         target = next;
         sync.keep(kept);
         if (!keepsBase) {
@@ -107,8 +112,13 @@ final class StateTransfer {
         }
     }
 
+    void onStableProofDurable(long seq) {
+        provenSeq = Math.max(provenSeq, seq);
+    }
+
     void tick(long wallMillis) {
         tick++;
+        lastActiveTick = isActive() ? tick : lastActiveTick;
         sync.tick();
         if (sync.isFetching() && needsNewBase()) {
             adoptTargetAsBase();
@@ -126,7 +136,7 @@ final class StateTransfer {
             return target.seq() > baseSeq && !sync.isTargetServed();
         }
         int retainedDecisions = config.parameters().window() - config.parameters().checkpointInterval();
-        return mayReplayToTarget && target.seq() - firstTargetSeq > retainedDecisions && tick >= nextAttemptTick;
+        return !hasSignedStates && target.seq() - firstTargetSeq > retainedDecisions && tick >= nextAttemptTick;
     }
 
     private void adoptTargetAsBase() {
@@ -139,7 +149,6 @@ final class StateTransfer {
         isSpooling = true;
         baseSeq = target.seq();
         awaitedSeq = baseSeq;
-        reachedSeq = baseSeq;
         spool.restartAfter(baseSeq);
         sync.switchTo(target);
     }
@@ -147,21 +156,17 @@ final class StateTransfer {
     private void collectDecisions() {
         baseReport = sync.report().or(() -> baseReport);
         spool.tick(sync.roundTripTicks());
-        if (spool.endSeq() < awaitedSeq) {
-            if (tick - awaitedSinceTick > ticks(COLLECT_MILLIS_MAX)) {
-                fetchInstead("no peer has sent the batch for sequence number " + (spool.endSeq() + 1));
-            }
-            return;
+        // The proof must be durable first, so that a restarted replica replaces the replayed state and does not vote from it.
+        if (awaitedSeq <= Math.max(baseSeq, Math.min(spool.endSeq(), provenSeq))) {
+            replayLimit = awaitedSeq;
+            awaitedSeq = target.seq();
+            awaitedSinceTick = tick;
+        } else if (tick - awaitedSinceTick > ticks(COLLECT_MILLIS_MAX)) {
+            fetchInstead(
+                    spool.endSeq() < awaitedSeq
+                            ? "no peer has sent the batch for sequence number " + (spool.endSeq() + 1)
+                            : "checkpoint " + awaitedSeq + " has not become stable");
         }
-        if (awaitedSeq > reachedSeq) {
-            // Only batches up to a stable checkpoint are replayed, because a quorum has executed them. Its proof must be
-            // durable first, so that a restarted replica replaces the replayed state and does not vote from it.
-            long reached = awaitedSeq;
-            reachedSeq = reached;
-            dependencies.journal().append(List::of, () -> replayLimit = reached);
-        }
-        awaitedSeq = target.seq();
-        awaitedSinceTick = tick;
     }
 
     private void onFetched(Input.StateInstalled state) {

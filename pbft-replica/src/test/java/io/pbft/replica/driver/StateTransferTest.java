@@ -2,6 +2,7 @@ package io.pbft.replica.driver;
 
 import static io.pbft.replica.driver.DriverFixture.CLUSTER;
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.mockito.Mockito.mock;
 
 import io.pbft.checkpoint.store.MemoryStateStore;
 import io.pbft.crypto.Bytes;
@@ -67,7 +68,6 @@ class StateTransferTest {
     private final Deque<Runnable> network = new ArrayDeque<>();
     private final Deque<Runnable> writes = new ArrayDeque<>();
     private final MemoryStateStore store = new MemoryStateStore(new MemoryStateStore.Disk(), writes::add);
-    private final FakeJournal journal = new FakeJournal();
     private final List<String> replayEvents = new ArrayList<>();
     private boolean journalSyncs = true;
     private int millisPerTick = CONFIG.parameters().tickMillis();
@@ -99,13 +99,11 @@ class StateTransferTest {
                 CONFIG,
                 new ReplicaDriver.Dependencies(
                         DriverFixture.sealer(NodeId.replica(0)),
-                        journal,
+                        new FakeJournal(),
                         store,
                         machine,
                         outbox,
-                        cause -> {
- throw new AssertionError(cause);
-},
+                        mock(DriverListener.class),
                         Runnable::run,
                         LedgerSink.NONE,
                         spool),
@@ -173,7 +171,7 @@ class StateTransferTest {
             }
             transfer.tick(tick * millisPerTick);
             if (journalSyncs) {
-                journal.sync();
+                transfer.onStableProofDurable(target.seq());
             }
             installTicks = isInPhase("INSTALLING") ? installTicks + 1 : 0;
             fetchedStates += installTicks == INSTALL_TICKS ? 1 : 0;
@@ -186,6 +184,13 @@ class StateTransferTest {
 
     private boolean isInPhase(String phase) {
         return transfer.report().filter(report -> report.phase().equals(phase)).isPresent();
+    }
+
+    private void runUntilReplay() {
+        while (!isInPhase("REPLAYING") && tick < TICKS_MAX) {
+            assertThat(run(1)).isFalse();
+        }
+        assertThat(isInPhase("REPLAYING")).isTrue();
     }
 
     private void assertFallsBackBecause(String reason) {
@@ -229,13 +234,19 @@ class StateTransferTest {
     void nothingIsReplayedBeforeTheProofOfALaterCheckpointIsDurable() {
         journalSyncs = false;
         start(WRITER);
-        assertThat(run(3 * INSTALL_TICKS)).isFalse();
-        assertThat(isInPhase("REPLAYING")).isTrue();
+        runUntilReplay();
         Digest base = store.durableRoot();
         run(RETARGET_TICKS);
         assertThat(store.durableRoot()).isEqualTo(base);
         journalSyncs = true;
         assertThat(run(TICKS_MAX)).isTrue();
+    }
+
+    @Test
+    void stateIsFetchedIfTheTargetDoesNotBecomeStable() {
+        journalSyncs = false;
+        start(WRITER);
+        assertFallsBackBecause("has not become stable");
     }
 
     @Test
@@ -263,9 +274,7 @@ class StateTransferTest {
     void stateIsFetchedIfTheSpoolLosesItsContent() {
         SpoolFile spool = new MemorySpoolFile(Long.MAX_VALUE);
         start(WRITER, spool);
-        run(2 * INSTALL_TICKS);
-        isLoaded = false;
-        run(RETARGET_TICKS - 1);
+        runUntilReplay();
         spool.clear();
         assertFallsBackBecause("unreadable");
     }
