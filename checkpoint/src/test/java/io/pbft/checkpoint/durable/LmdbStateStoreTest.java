@@ -91,7 +91,8 @@ public class LmdbStateStoreTest extends StateStoreContract {
             for (long seq = 1; seq <= 4; seq++) {
                 // Each checkpoint after the first replaces three quarters of the state.
                 for (int i = 0; i < (seq == 1 ? 4_000 : 3_000); i++) {
-                    store.state().put(utf8("k" + i), utf8((seq + " " + i).repeat(300).substring(0, 900)));
+                    store.state()
+                            .put(utf8("k" + i), utf8((seq + " " + i).repeat(300).substring(0, 900)));
                 }
                 store.takeCheckpoint(seq, Map.of(), root -> {});
                 settle();

@@ -104,7 +104,16 @@ public final class ReplicaDriver {
                 Outbox outbox,
                 DriverListener listener,
                 Executor replyExecutor) {
-            this(sealer, journal, store, stateMachine, outbox, listener, replyExecutor, LedgerSink.NONE, new MemorySpoolFile(0));
+            this(
+                    sealer,
+                    journal,
+                    store,
+                    stateMachine,
+                    outbox,
+                    listener,
+                    replyExecutor,
+                    LedgerSink.NONE,
+                    new MemorySpoolFile(0));
         }
     }
 
@@ -695,7 +704,11 @@ public final class ReplicaDriver {
 
     private void journalStableCheckpoint(CheckpointCertificate stable) {
         obsoleteVotes.onCheckpointStable(stable.seq());
-        dependencies.journal().append(() -> List.of(PromiseSealer.stableCheckpointEntry(stable)), () -> transfer.onStableProofDurable(stable.seq()));
+        dependencies
+                .journal()
+                .append(
+                        () -> List.of(PromiseSealer.stableCheckpointEntry(stable)),
+                        () -> transfer.onStableProofDurable(stable.seq()));
         if (!config.isCheckpoint(stable.seq())) {
             // A checkpoint outside the regular intervals may be the end of a repair. Replicas do not vote on outcomes
             // during a repair, so this proof may be the only record that the repaired outcomes are confirmed. If the

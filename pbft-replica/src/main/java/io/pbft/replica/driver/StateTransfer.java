@@ -135,7 +135,8 @@ final class StateTransfer {
         if (isSpooling) {
             return target.seq() > baseSeq && !sync.isTargetServed();
         }
-        int retainedDecisions = config.parameters().window() - config.parameters().checkpointInterval();
+        int retainedDecisions =
+                config.parameters().window() - config.parameters().checkpointInterval();
         return !hasSignedStates && target.seq() - firstTargetSeq > retainedDecisions && tick >= nextAttemptTick;
     }
 
@@ -156,7 +157,8 @@ final class StateTransfer {
     private void collectDecisions() {
         baseReport = sync.report().or(() -> baseReport);
         spool.tick(sync.roundTripTicks());
-        // The proof must be durable first, so that a restarted replica replaces the replayed state and does not vote from it.
+        // The proof must be durable first, so that a restarted replica replaces the replayed state and does not vote
+        // from it.
         if (awaitedSeq <= Math.max(baseSeq, Math.min(spool.endSeq(), provenSeq))) {
             replayLimit = awaitedSeq;
             awaitedSeq = target.seq();

@@ -140,7 +140,15 @@ public final class DriverFixture {
             }
         };
         return new ReplicaDriver.Dependencies(
-                sealer(NodeId.replica(0)), journal, usedStore, stateMachine, outbox, listener, Runnable::run, ledger, new MemorySpoolFile(1 << 20));
+                sealer(NodeId.replica(0)),
+                journal,
+                usedStore,
+                stateMachine,
+                outbox,
+                listener,
+                Runnable::run,
+                ledger,
+                new MemorySpoolFile(1 << 20));
     }
 
     public static StateMachine machine(Apply apply) {

@@ -107,7 +107,8 @@ class StateTransferTest {
                         Runnable::run,
                         LedgerSink.NONE,
                         spool),
-                (event, seq, detail) -> replayEvents.addAll(event == CoreEvent.STATE_REPLAY ? List.of(detail) : List.of()),
+                (event, seq, detail) ->
+                        replayEvents.addAll(event == CoreEvent.STATE_REPLAY ? List.of(detail) : List.of()),
                 this::onInput,
                 this::onInstalled);
     }

@@ -143,7 +143,10 @@ final class DurableStateCheck {
                                 + " in view " + Era.text(next.view()));
                 bound.reservation = next;
             }
-            case STABLE -> bound.stableSeq = Math.max(bound.stableSeq, Codec.decodeCheckpointCertificate(entry.content()).seq());
+            case STABLE ->
+                bound.stableSeq = Math.max(
+                        bound.stableSeq,
+                        Codec.decodeCheckpointCertificate(entry.content()).seq());
             case PROPOSAL, CHECKPOINT, OUTCOME, CONFIRMED -> {}
         }
     }

@@ -195,7 +195,10 @@ final class SimProcess {
         long seq = isReplaying ? resources.store().durableSeq() : 0;
         if (lastReplayedSeq > 0 && seq > lastReplayedSeq && host.isCorrect()) {
             observer.onReplayedCheckpoint(
-                    host.index(), seq, resources.store().durableRoot(), era.members().has(host.index()));
+                    host.index(),
+                    seq,
+                    resources.store().durableRoot(),
+                    era.members().has(host.index()));
         }
         lastReplayedSeq = seq;
     }

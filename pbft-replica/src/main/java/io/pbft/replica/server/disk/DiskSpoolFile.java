@@ -75,8 +75,8 @@ public final class DiskSpoolFile implements SpoolFile {
     public Optional<Bytes> poll() {
         try {
             ByteBuffer header = read(HEADER_BYTES);
-            Bytes record = Bytes.wrap(read(Math.max(0, Math.min(header.getInt(), recordBytesMax)))
-                    .array());
+            Bytes record = Bytes.wrap(
+                    read(Math.max(0, Math.min(header.getInt(), recordBytesMax))).array());
             return header.getInt() == checksum(record) ? Optional.of(record) : Optional.empty();
         } catch (IOException e) {
             LOG.warn("Cannot read {}: {}", file, e.toString());
