@@ -84,7 +84,7 @@ public final class BankExecutor {
         executor.store.close();
     }
 
-    /** Returns the CPU time, the allocated bytes, the steps, a checksum of the results, and the state's root. */
+    /** Returns the CPU time, the allocated bytes, the jar's level, a checksum of the results, the steps and the state's root. */
     private String execute(Stream<?> commands) throws InterruptedException {
         List<Operation> operations = new ArrayList<>();
         commands.forEach(command -> {
@@ -104,7 +104,7 @@ public final class BankExecutor {
         bytes += threads.getCurrentThreadAllocatedBytes();
         store.takeCheckpoint(seq, Map.of(), root -> store.markStable(seq, Set.of()));
         callbacks.take().run();
-        return nanos + " " + bytes + " " + CallWork.ofThisThread().meteredSteps() + " " + results.getValue() + " "
+        return nanos + " " + bytes + " " + JarRules.newest(WorkLimits.DEFAULT).level() + " " + results.getValue() + " " + CallWork.ofThisThread().meteredSteps() + " "
                 + store.durableRoot().toHex();
     }
 }

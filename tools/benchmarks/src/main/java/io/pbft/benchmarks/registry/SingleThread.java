@@ -16,12 +16,12 @@ import org.jspecify.annotations.Nullable;
 
 /** Measures the execution of a bank without a cluster. Each build has its own {@link BankExecutor}, and they take turns. */
 record SingleThread(Path directory, int warmUpRounds, int rounds) {
-    /** @param outcome the steps, the checksum of the results and the state's root, on which all builds must agree */
-    private record Turn(double micros, double kilobytes, String outcome) {
+    /** @param outcome the checksum of the results, followed by the steps and the state's root */
+    private record Turn(double micros, double kilobytes, String level, String outcome) {
         static Turn read(Subprocess executor) throws IOException {
-            String[] words = executor.awaitLine(BankExecutor.TURN).split(" ", 3);
+            String[] words = executor.awaitLine(BankExecutor.TURN).split(" ", 4);
             double divisor = 1e3 * BankExecutor.TRANSFERS_PER_TURN;
-            return new Turn(Long.parseLong(words[0]) / divisor, Long.parseLong(words[1]) / divisor, words[2]);
+            return new Turn(Long.parseLong(words[0]) / divisor, Long.parseLong(words[1]) / divisor, words[2], words[3]);
         }
 
         String describe() {
@@ -64,7 +64,7 @@ record SingleThread(Path directory, int warmUpRounds, int rounds) {
             return new Verdict(
                     true,
                     measured.get(rounds / 2).describe()
-                            + (baseline == null ? "" : ", with equal steps, results and state roots"));
+                            + (baseline == null ? "" : ", with equal outcomes"));
         } finally {
             executors.forEach(Subprocess::close);
         }
@@ -78,7 +78,12 @@ record SingleThread(Path directory, int warmUpRounds, int rounds) {
             }
             turns.add(Turn.read(executor));
         }
-        List<String> outcomes = turns.stream().map(Turn::outcome).distinct().toList();
+        // A new feature level may change the steps and the stored layout, but no result.
+        boolean isSameLevel = turns.stream().map(Turn::level).distinct().count() == 1;
+        List<String> outcomes = turns.stream()
+                .map(turn -> isSameLevel ? turn.outcome() : turn.outcome().split(" ", 2)[0])
+                .distinct()
+                .toList();
         if (outcomes.size() > 1) {
             throw new IOException("The builds differ in their steps, results or state roots: " + outcomes);
         }
