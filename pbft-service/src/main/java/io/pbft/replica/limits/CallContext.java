@@ -50,6 +50,11 @@ public interface CallContext extends FormatMeter.Call {
         return false;
     }
 
+    /** Returns whether the running method counts as exact work, which every replica does in the same order. */
+    default boolean isExactCode() {
+        return false;
+    }
+
     default long operationStepsMax() {
         return Long.MAX_VALUE;
     }

@@ -7,13 +7,16 @@ import io.pbft.crypto.Bytes;
 import io.pbft.protocol.Limits;
 import io.pbft.protocol.service.TypedOperations;
 import io.pbft.replica.Operation;
+import io.pbft.replica.table.RecentReads;
 import java.time.Instant;
 import java.util.Set;
+import org.jetbrains.annotations.ApiStatus;
 
 /** The context of a handler that may write. If the handler throws, all of its changes are rolled back. */
-public final class Transaction extends QueryContext implements State {
+public final class Transaction extends QueryContext implements State, RecentReads.Owner {
     private final State state;
     private final Set<Class<?>> timerTypes;
+    private final RecentReads recentReads = new RecentReads();
 
     Transaction(Operation operation, State state, Set<Class<?>> timerTypes) {
         super(operation, state);
@@ -64,12 +67,22 @@ public final class Transaction extends QueryContext implements State {
 
     @Override
     public void put(Bytes key, Bytes value) {
+        recentReads.forget(key);
         state.put(key, value);
     }
 
     @Override
     public boolean delete(Bytes key) {
+        recentReads.forget(key);
         return state.delete(key);
+    }
+
+    /** Internal. */
+    @Override
+    @ApiStatus.Internal
+    @SuppressWarnings("exports")
+    public RecentReads recentReads() {
+        return recentReads;
     }
 
     @Override

@@ -92,6 +92,7 @@ final class BuildStep<V> {
             store(visit);
             next = Scan.after(visit.stored.key());
         }
+        layout.updateIntact(state);
         omitting.forEach(index -> state.put(layout.sweepOf(index), Bytes.EMPTY));
         if (restarts || !state.scan(layout.rows(), next, 1).isEmpty()) {
             return new Pass(pass.phase(), pass.processed() + visits.size(), next);

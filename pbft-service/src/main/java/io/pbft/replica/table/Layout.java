@@ -34,10 +34,15 @@ final class Layout {
     /** Replaces the layout of a table while its entries are being deleted. */
     static final Bytes DROPPED = Bytes.utf8("dropped");
 
+    /** Ends the layout of a table that has no failed rows, whose writes therefore need not look for them. */
+    private static final String INTACT = "intact";
+
     final String table;
-    private final Bytes key;
+    final Bytes key;
     private final Bytes rows;
     private final Bytes encoded;
+    private final Bytes encodedIntact;
+    private final List<String> intact;
     private final Bytes failedRows;
     private final Map<String, Bytes> entriesByIndex = new HashMap<>();
     private final List<String> declared = new ArrayList<>();
@@ -54,6 +59,8 @@ final class Layout {
         declared.add(keyType.toString());
         indexes.stream().map(Index::declaration).sorted().forEach(declared::add);
         this.encoded = Bytes.utf8(String.join(";", declared));
+        this.encodedIntact = encoded.concat(Bytes.utf8(";" + INTACT));
+        this.intact = split(encodedIntact);
     }
 
     static String requireName(String name) {
@@ -193,11 +200,31 @@ final class Layout {
             }
             throw new Rejection("TABLE_DROPPED", "the table " + table + " was dropped. Use a table with a new name");
         }
-        Optional<List<String>> stored = found.map(value -> value.equals(encoded) ? declared : split(value));
+        Optional<List<String>> stored = found.map(
+                value -> value.equals(encodedIntact) ? intact : value.equals(encoded) ? declared : split(value));
         if (stored.isPresent() && !stored.get().get(0).equals(declared.get(0))) {
             throw keyChanged();
         }
         return stored;
+    }
+
+    /** Returns whether the result of {@link #check} is this layout, and states that no row has failed. */
+    boolean isIntact(Optional<List<String>> stored) {
+        return intact.equals(stored.orElse(null)) && JarBehavior.INTACT_TABLES.applies();
+    }
+
+    /** Follows the creation of the table, and every change of its failed rows. */
+    void updateIntact(State state) {
+        if (JarBehavior.INTACT_TABLES.applies()) {
+            Optional<List<String>> stored = check(state);
+            if (Scan.any(state, failedRows)) {
+                stored.filter(parts -> parts.contains(INTACT))
+                        .map(parts -> String.join(";", parts.subList(0, parts.size() - 1)))
+                        .ifPresent(text -> state.put(key, Bytes.utf8(text)));
+            } else if (stored.equals(Optional.of(declared))) {
+                state.put(key, encodedIntact);
+            }
+        }
     }
 
     IllegalStateException keyChanged() {
@@ -206,7 +233,8 @@ final class Layout {
     }
 
     void requireBuilt(StateView view, Index<?> index, boolean mayLackRows) {
-        if (!check(view).orElse(declared).contains(index.declaration())
+        Optional<List<String>> stored = check(view);
+        if (!stored.orElse(declared).contains(index.declaration())
                 || view.get(buildOf(index.name)).isPresent()) {
             if (JarBehavior.BACKGROUND_TABLE_CHANGES.applies()) {
                 throw building(view, index);
@@ -214,7 +242,10 @@ final class Layout {
             throw new IllegalStateException("the index " + index.name + " of the table " + table + " is not built yet."
                     + " List the table in the service's tables(), or call buildIndexes until it returns true");
         }
-        if (!mayLackRows && JarBehavior.BACKGROUND_TABLE_CHANGES.applies() && Scan.any(view, failuresOf(index.name))) {
+        if (!mayLackRows
+                && !isIntact(stored)
+                && JarBehavior.BACKGROUND_TABLE_CHANGES.applies()
+                && Scan.any(view, failuresOf(index.name))) {
             throw new Rejection(
                     "INDEX_INCOMPLETE",
                     "the index " + index.name + " of the table " + table + " lacks a failed row, which the replicas"
@@ -244,7 +275,7 @@ final class Layout {
 
     /** Replaces the result of {@link #check} with this layout, and starts a build for each index that differs. */
     void store(State state, Optional<List<String>> stored) {
-        if (stored.equals(Optional.of(declared))) {
+        if (isIntact(stored) || stored.equals(Optional.of(declared))) {
             return;
         }
         // Rows that precede their table have no index entries. An operation may lack the permission to look for them.
@@ -254,7 +285,7 @@ final class Layout {
                 && Scan.any(state, rows);
         List<String> before = stored.orElse(hasRawRows ? declared.subList(0, 1) : declared);
         Stream.concat(before.stream(), declared.stream())
-                .filter(index -> before.contains(index) != declared.contains(index))
+                .filter(index -> !index.equals(INTACT) && before.contains(index) != declared.contains(index))
                 .forEach(index -> startBuild(state, index.substring(0, index.indexOf('='))));
         state.put(key, encoded);
     }

@@ -4,8 +4,12 @@ import io.pbft.crypto.Bytes;
 import io.pbft.protocol.service.BoundedEncoding;
 import io.pbft.protocol.service.Format;
 import io.pbft.protocol.service.rules.JarBehavior;
+import java.lang.reflect.ParameterizedType;
+import java.lang.reflect.Type;
+import java.util.Optional;
 import java.util.SortedMap;
 import java.util.function.Function;
+import java.util.stream.Stream;
 
 /**
  * Encodes rows, and converts those of earlier row versions. A row of version n starts with n - 1 spaces, so that it
@@ -13,6 +17,7 @@ import java.util.function.Function;
  */
 record RowFormat<V>(Class<V> type, Format<V> json, int version, SortedMap<Integer, Conversion<?, V>> conversions) {
     private static final int VERSION_MAX = 100;
+    private static final int NESTED_RECORDS_MAX = 4;
 
     record Conversion<O, V>(Class<O> type, Format<O> json, Function<O, V> function) {
         V apply(Bytes stored) {
@@ -27,6 +32,19 @@ record RowFormat<V>(Class<V> type, Format<V> json, int version, SortedMap<Intege
             throw new IllegalArgumentException("a row version is 1 to " + VERSION_MAX + ", and each conversion starts"
                     + " from a lower one. Call withRowVersion before withConversion");
         }
+    }
+
+    /** Returns true only if a decoded value of this type cannot change. Collections and arrays can. */
+    static boolean isImmutable(Type type, int depth) {
+        if (type instanceof ParameterizedType generic) {
+            return generic.getRawType() == Optional.class && isImmutable(generic.getActualTypeArguments()[0], depth);
+        } else if (type instanceof Class<?> record && record.isRecord()) {
+            return depth < NESTED_RECORDS_MAX
+                    && Stream.of(record.getRecordComponents())
+                            .allMatch(component -> isImmutable(component.getGenericType(), depth + 1));
+        }
+        // The format accepts no other class that is mutable.
+        return type instanceof Class<?> plain && !plain.isArray() && (plain.isEnum() || !plain.isSealed());
     }
 
     Bytes encode(V row) {

@@ -57,12 +57,14 @@ public final class Table<K, V> {
     final boolean defersBuilds;
     final RowFormat<V> format;
     private final Map<String, Integer> statedVersions;
+    private final boolean hasImmutableRows;
     private final KeyType keyType;
     private final Function<V, K> keyOf;
     private final Map<String, Bytes> digests = new ConcurrentHashMap<>();
 
     private Table(String name, Class<V> rowType, Class<K> keyClass, Function<V, K> keyOf, List<Index<V>> indexes) {
         this.format = new RowFormat<>(rowType, Format.exactJson(rowType), 1, new TreeMap<>());
+        this.hasImmutableRows = RowFormat.isImmutable(rowType, 0);
         this.keyType = KeyType.of(keyClass);
         this.keyOf = keyOf;
         this.indexes = indexes;
@@ -78,6 +80,7 @@ public final class Table<K, V> {
     private Table(Table<K, V> table, RowFormat<V> format, boolean defersBuilds, Map<String, Integer> statedVersions) {
         this.statedVersions = statedVersions;
         this.format = format;
+        this.hasImmutableRows = table.hasImmutableRows;
         this.keyType = table.keyType;
         this.keyOf = table.keyOf;
         this.indexes = table.indexes;
@@ -160,8 +163,17 @@ public final class Table<K, V> {
     }
 
     public Optional<V> get(StateView view, K key) {
-        layout.check(TableAccess.ofView(view, layout));
-        return read(view, storedKey(key));
+        RecentReads recent = RecentReads.of(view);
+        Optional<List<String>> stored = recent.checkLayout(layout, view);
+        Bytes storedKey = storedKey(key);
+        RecentReads.Read<V> known = recent.find(this, storedKey);
+        if (known != null) {
+            return known.row().isPresent() ? known.row() : known.value().map(json -> decode(storedKey, json));
+        }
+        Optional<Bytes> value = view.get(storedKey);
+        Optional<V> row = value.map(json -> decode(storedKey, json));
+        recent.add(new RecentReads.Read<>(this, stored, storedKey, value, hasImmutableRows ? row : Optional.empty()));
+        return row;
     }
 
     /** Returns a row, or throws a {@link Rejection} with the code {@code NOT_FOUND}. */
@@ -343,29 +355,28 @@ public final class Table<K, V> {
     /** Writes for a jar of feature level 5, even if the service's code fails for the old row. Returns that row. */
     private Optional<V> replace(State guarded, Bytes key, Optional<V> row, Bytes json) {
         State state = TableAccess.of(guarded, layout);
-        Optional<List<String>> stored = layout.check(state);
-        Optional<Bytes> value = state.get(key);
+        RecentReads recent = RecentReads.of(guarded);
+        Optional<List<String>> stored = recent.checkLayout(layout, guarded);
+        RecentReads.Read<V> known = recent.find(this, key);
+        Optional<Bytes> value = known != null ? known.value() : state.get(key);
         if (value.isEmpty() && row.isEmpty()) {
             return Optional.empty();
         }
-        Optional<V> old = value.filter(found -> row.isEmpty() || !indexes.isEmpty())
-                .flatMap(found ->
-                        Attempt.of(() -> Optional.of(decode(key, found))).value());
-        List<Bytes> removed = new ArrayList<>();
-        for (int i = 0; old.isPresent() && i < indexes.size(); i++) {
-            Index<V> index = indexes.get(i);
-            Attempt<Bytes> entry = Attempt.of(() -> entry(index, key, old.get()));
-            entry.value().ifPresent(removed::add);
-            if (entry.exceededLimit()) {
-                break;
-            }
+        Optional<V> old = known != null ? known.row() : Optional.empty();
+        if (old.isEmpty() && value.isPresent() && (row.isEmpty() || !indexes.isEmpty())) {
+            old = Attempt.of(() -> Optional.of(decode(key, value.get()))).value();
         }
+        List<Bytes> removed = knownEntries(key, old);
+        boolean isIntact = layout.isIntact(stored);
         List<Bytes> added = entries(key, row);
-        removed.addAll(new UniqueKeys<>(this, state).check(key, removed, added));
+        removed.addAll(new UniqueKeys<>(this, state).check(key, removed, added, isIntact));
         List<Bytes> kept = new ArrayList<>(removed);
         kept.retainAll(added);
         removed.removeAll(kept);
-        if (value.isPresent() && state.get(layout.failure("", key)).isPresent()) {
+        boolean hasFailed = value.isPresent()
+                && !isIntact
+                && state.get(layout.failure("", key)).isPresent();
+        if (hasFailed) {
             removed.add(layout.failure("", key));
             indexes.forEach(index -> removed.add(layout.failure(index.name, key)));
         } else {
@@ -392,7 +403,24 @@ public final class Table<K, V> {
         } finally {
             TableChanges.MAINTAINED.set(List.of());
         }
+        if (hasFailed || stored.isEmpty()) {
+            layout.updateIntact(state);
+        }
         return old;
+    }
+
+    /** Returns the entries of a stored row, without those for which the service's code fails. */
+    private List<Bytes> knownEntries(Bytes key, Optional<V> row) {
+        List<Bytes> entries = new ArrayList<>();
+        for (int i = 0; row.isPresent() && i < indexes.size(); i++) {
+            Index<V> index = indexes.get(i);
+            Attempt<Bytes> entry = Attempt.of(() -> entry(index, key, row.get()));
+            entry.value().ifPresent(entries::add);
+            if (entry.exceededLimit()) {
+                break;
+            }
+        }
+        return entries;
     }
 
     private void storeInitialType(State state) {
@@ -410,10 +438,11 @@ public final class Table<K, V> {
             return;
         }
         Optional<List<String>> stored = layout.check(state);
-        List<Bytes> before = indexes.isEmpty() ? List.of() : entries(key, read(state, key));
+        List<Bytes> before =
+                indexes.isEmpty() ? List.of() : entries(key, state.get(key).map(old -> decode(key, old)));
         List<Bytes> added = entries(key, row);
         List<Bytes> removed = new ArrayList<>(before);
-        removed.addAll(new UniqueKeys<>(this, state).check(key, before, added));
+        removed.addAll(new UniqueKeys<>(this, state).check(key, before, added, false));
         removed.removeAll(added);
         added.removeAll(before);
         commit(state, stored, key, row.map(present -> json), removed, added);
@@ -456,10 +485,6 @@ public final class Table<K, V> {
             throw new IllegalArgumentException(
                     e.getMessage() + ", so the index " + index.name + " cannot contain the row " + key.toUtf8(), e);
         }
-    }
-
-    private Optional<V> read(StateView view, Bytes key) {
-        return view.get(key).map(value -> decode(key, value));
     }
 
     Bytes convert(Bytes key, Bytes value) {

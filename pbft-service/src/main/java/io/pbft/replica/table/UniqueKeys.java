@@ -18,9 +18,10 @@ record UniqueKeys<V>(Table<?, V> table, State state) {
      * Rejects a write that may give a row the unique key of a different row. It changes nothing.
      *
      * @param before the entries of the old row, as far as they are known
+     * @param isIntact whether the table is known to have no failed row
      * @return the records of duplicates that the write resolves, and must therefore delete
      */
-    List<Bytes> check(Bytes row, List<Bytes> before, List<Bytes> after) {
+    List<Bytes> check(Bytes row, List<Bytes> before, List<Bytes> after, boolean isIntact) {
         List<Bytes> resolved = new ArrayList<>();
         for (Index<V> index : table.indexes) {
             if (!index.isUnique) {
@@ -28,7 +29,8 @@ record UniqueKeys<V>(Table<?, V> table, State state) {
             }
             Optional<Bytes> old = entryIn(index, before);
             Optional<Bytes> next = entryIn(index, after);
-            boolean isFailed = state.get(table.layout.failure(index.name, row)).isPresent();
+            boolean isFailed = !isIntact
+                    && state.get(table.layout.failure(index.name, row)).isPresent();
             if (next.isPresent() && (isFailed || !next.equals(old))) {
                 // Otherwise two failed rows would each block the replacement of the other row.
                 table.requireBuilt(state, index, isFailed);

@@ -59,7 +59,7 @@ public final class HostContext implements CallContext {
 
     @Override
     public boolean guardsServices() {
-        return isInJar || meter.level > 0
+        return (isInJar || meter.level > 0)
                 ? JarBehavior.GUARDED_BY_DEFAULT.appliesAt(meter.level)
                 : clusterGuardsServices;
     }
@@ -67,6 +67,11 @@ public final class HostContext implements CallContext {
     @Override
     public boolean isMigration() {
         return meter.isMigration;
+    }
+
+    @Override
+    public boolean isExactCode() {
+        return !meter.isVariable && meter.callee != MeteredFrame.LOGGER;
     }
 
     @Override

@@ -63,6 +63,12 @@ public enum JarBehavior {
     /** A table reaches its layout and indexes for a client that has a prefix only for its rows. */
     EXEMPT_TABLE_ENTRIES(7),
 
+    /** A table's layout states whether it has no failed rows, and writes and index queries then do not look for any. */
+    INTACT_TABLES(7),
+
+    /** A command or timer of a typed service reuses the last rows that it has read. */
+    REUSED_READS(7),
+
     /** The write that creates a table stores the type of its rows, because the jar of a genesis has no activation. */
     INITIAL_ROW_TYPES(6),
 

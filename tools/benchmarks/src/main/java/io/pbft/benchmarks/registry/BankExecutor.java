@@ -104,7 +104,8 @@ public final class BankExecutor {
         bytes += threads.getCurrentThreadAllocatedBytes();
         store.takeCheckpoint(seq, Map.of(), root -> store.markStable(seq, Set.of()));
         callbacks.take().run();
-        return nanos + " " + bytes + " " + JarRules.newest(WorkLimits.DEFAULT).level() + " " + results.getValue() + " " + CallWork.ofThisThread().meteredSteps() + " "
+        return nanos + " " + bytes + " " + JarRules.newest(WorkLimits.DEFAULT).level() + " " + results.getValue() + " "
+                + CallWork.ofThisThread().meteredSteps() + " "
                 + store.durableRoot().toHex();
     }
 }

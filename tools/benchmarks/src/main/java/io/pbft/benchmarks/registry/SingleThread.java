@@ -62,9 +62,7 @@ record SingleThread(Path directory, int warmUpRounds, int rounds) {
             }
             measured.sort(Comparator.comparingDouble(Round::speed));
             return new Verdict(
-                    true,
-                    measured.get(rounds / 2).describe()
-                            + (baseline == null ? "" : ", with equal outcomes"));
+                    true, measured.get(rounds / 2).describe() + (baseline == null ? "" : ", with equal outcomes"));
         } finally {
             executors.forEach(Subprocess::close);
         }
