@@ -164,6 +164,7 @@ public final class ClientLoadScenario {
 
     /** Submits groups of calls, whatever happens to the earlier ones. An outage may begin just after the last group. */
     private void load(int millis) {
+        List<ReadMode> modes = List.of(ReadMode.values());
         long endMicros = world.now() + 1_000L * millis;
         while (world.now() < endMicros) {
             runUntil(() -> false, 1_000L * random.nextInt(300));
@@ -171,7 +172,7 @@ public final class ClientLoadScenario {
             for (int count = 1 + random.nextInt(60); count > 0; count--) {
                 check.write(random.nextInt(50) == 0 ? largeResultBytes : 1 + random.nextInt(100), deadline);
             }
-            check.read(ReadMode.values()[random.nextInt(ReadMode.values().length)], deadline);
+            check.read(modes.get(random.nextInt(modes.size())), deadline);
             runUntil(() -> false, random.nextInt(5_000));
         }
     }
