@@ -39,8 +39,15 @@ final class DiskSpaceReserve {
     private final Path directory;
     private final File firstFile;
     private final File secondFile;
+    private final boolean mayGrow;
 
     DiskSpaceReserve(Path directory) {
+        this(directory, true);
+    }
+
+    /** @param mayGrow false for the temporary state of a command, which never has to recover from a full disk */
+    DiskSpaceReserve(Path directory, boolean mayGrow) {
+        this.mayGrow = mayGrow;
         this.directory = directory;
         this.firstFile = directory.resolve("reserve-1").toFile();
         this.secondFile = directory.resolve("reserve-2").toFile();
@@ -61,7 +68,7 @@ final class DiskSpaceReserve {
         for (File file : List.of(secondFile, firstFile)) {
             long size = file.length();
             long end = Math.min(full, size + Math.max(CHUNK_BYTES, bytesMax));
-            if (size + CHUNK_BYTES <= end && diskFreeBytes() - (end - size) > 3 * full) {
+            if (mayGrow && size + CHUNK_BYTES <= end && diskFreeBytes() - (end - size) > 3 * full) {
                 fillWithRandomBytes(file, size, end);
             }
         }
@@ -74,7 +81,8 @@ final class DiskSpaceReserve {
     void growForRestart(long stateBytes, long journalHeadroomBytes) {
         long size = secondFile.length();
         long free = diskFreeBytes();
-        if (size < RESTART_BYTES
+        if (mayGrow
+                && size < RESTART_BYTES
                 && free < SCARCE_BYTES
                 && free - (RESTART_BYTES - size) > Math.max(journalHeadroomBytes, 3 * fullFileBytes(stateBytes))) {
             fillWithRandomBytes(secondFile, size, RESTART_BYTES);

@@ -122,6 +122,7 @@ public final class LmdbStateStore implements StateStore {
 
     private LmdbStateStore(
             StateTables.Databases databases,
+            DiskSpaceReserve reserve,
             TransactionLimit part,
             Executor callbackExecutor,
             Consumer<StorageFailure> onFailure) {
@@ -130,8 +131,7 @@ public final class LmdbStateStore implements StateStore {
         this.writer = new StateWriterThread(callbackExecutor, onFailure);
         this.currentReader = new CurrentCheckpointReader(databases);
         this.writerTables = new StateTables(databases);
-        this.reclaimer = new SpaceReclaimer(
-                env, writerTables, new DiskSpaceReserve(env.directory()), this::growMap, currentReader::refresh);
+        this.reclaimer = new SpaceReclaimer(env, writerTables, reserve, this::growMap, currentReader::refresh);
         this.corruptRecords = new CorruptRecordRefetcher(env, writerTables, this::growMap, currentReader::refresh);
         this.overlay = new WriteOverlay(currentReader);
         this.staging = new StagingArea(writer::submit, this::writeStagedNodes);
@@ -161,7 +161,7 @@ public final class LmdbStateStore implements StateStore {
 
     /**
      * Opens a state that the same command has just written and closed. Unlike {@link #open}, it does not check the whole
-     * file first. Each read still verifies the checksums of its records.
+     * file first, and it reserves no disk space. Each read still verifies the checksums of its records.
      *
      * @param callbacks also runs a task that throws the failure of a checkpoint
      */
@@ -198,7 +198,8 @@ public final class LmdbStateStore implements StateStore {
         try {
             StateTables.Databases databases =
                     check == null ? StateTables.Databases.open(env) : StateFileSetup.prepare(env, check, part);
-            LmdbStateStore store = new LmdbStateStore(databases, part, callbacks, onFailure);
+            DiskSpaceReserve reserve = new DiskSpaceReserve(env.directory(), check != null);
+            LmdbStateStore store = new LmdbStateStore(databases, reserve, part, callbacks, onFailure);
             store.writer.start();
             return store;
         } catch (RuntimeException e) {

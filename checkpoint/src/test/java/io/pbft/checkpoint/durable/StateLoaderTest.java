@@ -116,6 +116,19 @@ class StateLoaderTest {
     }
 
     @Test
+    void temporaryStateReservesNoDiskSpace() {
+        StateLoader.load(loaded, writeByCheckpoint(0), entries.iterator());
+        try (TemporaryState state = new TemporaryState(loaded)) {
+            for (int i = 0; i < 100; i++) {
+                state.store().state().put(Bytes.utf8("key" + i), Bytes.wrap(new byte[100_000]));
+            }
+            state.checkpoint(SEQ + 1, Map.of());
+        }
+
+        assertThat(loaded.resolve("state")).isDirectoryNotContaining("glob:**/reserve-*");
+    }
+
+    @Test
     void entriesWithADifferentRootLeaveNoCheckpoint() {
         CheckpointId id = writeByCheckpoint(300);
         entries.remove(100);
