@@ -160,6 +160,30 @@ class TableCostTest {
                 .contains("owner=text");
     }
 
+    /** The layer's writes do not pass through the transaction of the handler. */
+    @Test
+    void handlerSeesARowThatALayerInTheJarHasReplaced() {
+        run(7, TableCostTest::open);
+        State layer = new ForwardingState(stored) {
+            @Override
+            public void put(Bytes key, Bytes value) {
+                super.put(key, value);
+                ACCOUNTS.put(stored, account(1, "layer"));
+            }
+        };
+        handler = tx -> {
+            ACCOUNTS.require(tx, 1);
+            tx.put(Bytes.utf8("note"), Bytes.EMPTY);
+            assertThat(ACCOUNTS.require(tx, 1).owner()).isEqualTo("layer");
+        };
+        WorkMeter.run(JarRules.atLevel(7, WorkLimits.DEFAULT), () -> {
+            MeteredFrame frame = MeteredFrame.enter(1, 1, 1);
+            Bytes result = bank.apply(RUN, layer);
+            MeteredFrame.exit(frame);
+            return result;
+        });
+    }
+
     @Test
     void changeOfARowsListLeavesNoIndexEntryBehind() {
         Index<Tagged> count = Index.of("count", Integer.class, row -> row.tags().size());

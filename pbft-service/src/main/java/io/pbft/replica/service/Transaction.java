@@ -16,7 +16,7 @@ import org.jetbrains.annotations.ApiStatus;
 public final class Transaction extends QueryContext implements State, RecentReads.Owner {
     private final State state;
     private final Set<Class<?>> timerTypes;
-    private final RecentReads recentReads = new RecentReads();
+    private final RecentReads recentReads = RecentReads.forNewOperation();
 
     Transaction(Operation operation, State state, Set<Class<?>> timerTypes) {
         super(operation, state);

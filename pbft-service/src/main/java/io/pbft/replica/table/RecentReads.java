@@ -32,7 +32,12 @@ public final class RecentReads {
 
     private final List<Read<?>> reads = new ArrayList<>();
 
-    public RecentReads() {}
+    private RecentReads() {}
+
+    /** Reuses no read if a layer in the jar has called the service, because that layer can write rows past the owner. */
+    public static RecentReads forNewOperation() {
+        return CallContext.current().isCalledByReplica() ? new RecentReads() : NONE;
+    }
 
     /** Code that only some replicas run, or that they run in different orders, neither adds nor reuses a read. */
     static RecentReads of(StateView view) {
