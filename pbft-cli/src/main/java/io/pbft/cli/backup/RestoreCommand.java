@@ -115,6 +115,7 @@ public final class RestoreCommand implements Callable<Integer> {
             }
             Optional<KnownEras> known = trust.forBackup();
             ClusterDirectory clusterDir = dir.clusterDirectory();
+            clusterDir.requireNoCluster();
             ClusterDirectory.Layout planned = layoutOptions.layout();
             // The state is built outside the cluster, so that nothing is created before the whole backup has been
             // verified.

@@ -359,12 +359,17 @@ public record ClusterDirectory(Path path) {
         }
     }
 
-    private void requireUnused() throws IOException {
+    /** Lets a command fail before the long work that precedes {@link #create}. */
+    public void requireNoCluster() {
         if (hasConfig()) {
             throw CliException.usage(
                     "a cluster already exists in " + path + " and was not overwritten. Start it with: pbft up --dir "
                             + path + ", or choose another directory");
         }
+    }
+
+    private void requireUnused() throws IOException {
+        requireNoCluster();
         try (DirectoryStream<Path> left = Files.newDirectoryStream(path, "{replica,client,admin}-*")) {
             for (Path directory : left) {
                 throw CliException.usage(

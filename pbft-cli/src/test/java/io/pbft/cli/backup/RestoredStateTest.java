@@ -16,6 +16,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.attribute.PosixFilePermissions;
 import java.util.ArrayList;
+import java.util.Arrays;
 import java.util.List;
 import java.util.stream.IntStream;
 import org.junit.jupiter.api.BeforeAll;
@@ -92,6 +93,16 @@ class RestoredStateTest {
         assertThat(restore(forged, "--accept-risks").err()).contains("do not match the state that the replicas signed");
 
         assertThat(parent).isEmptyDirectory();
+    }
+
+    /** A load could fill the disk of the existing cluster. It would also find that this backup is truncated. */
+    @Test
+    void existingClusterIsRefusedBeforeTheLoad(@TempDir Path temp) throws IOException {
+        NewCluster.local(4).in(Files.createDirectory(parent.resolve("new")));
+        byte[] backup = Files.readAllBytes(old.resolve("backup"));
+        Path truncated = Files.write(temp.resolve("truncated"), Arrays.copyOf(backup, backup.length - 1));
+
+        assertThat(restore(truncated, "--accept-risks").err()).contains("a cluster already exists");
     }
 
     @Test
