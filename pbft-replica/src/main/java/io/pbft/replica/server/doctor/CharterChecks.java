@@ -16,8 +16,8 @@ public final class CharterChecks {
         return new Finding(
                 false,
                 Finding.Kind.CHARTER_DROPPED.summary(),
-                "The organizations, their threshold, clients, permissions and quotas were dropped. One machine"
-                        + " created all replica keys, the administrator's key and unrestricted clients.",
+                "The organizations and their threshold were dropped. One machine created all replica keys and the"
+                        + " administrator's key.",
                 "To continue under the charter, found a successor with 'pbft genesis build --backup'. To accept this"
                         + " cluster as it is, delete " + marker);
     }

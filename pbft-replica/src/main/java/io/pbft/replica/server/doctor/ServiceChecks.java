@@ -87,8 +87,8 @@ final class ServiceChecks {
                 finding(
                         Kind.ROWS_FAILED,
                         condition,
-                        "Search a replica's log for \"failed row\". Replace or delete these rows, or activate a"
-                                + " corrected version.");
+                        "Replace or delete these rows, or activate a corrected version. At the debug level, a replica"
+                                + " logs the first failed row.");
             default -> Stream.empty();
         };
     }
