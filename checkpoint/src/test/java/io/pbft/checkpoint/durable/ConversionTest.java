@@ -97,11 +97,13 @@ class ConversionTest {
     @ValueSource(strings = {"checkpoints", "installing-entries", "installing-nodes"})
     @Tag("slow")
     void conversionKeepsAllCheckpointsAcrossCrashes(String name) throws IOException {
+        // An interrupted install ends by appending keys, which share their pages.
+        int partBytes = name.equals("checkpoints") ? 256 << 10 : 1 << 10;
         int crashes = 0;
         for (boolean crashed = true; crashed; ) {
             unpack(name);
             int[] left = {crashes + 1};
-            TransactionLimit part = new TransactionLimit(256 << 10, () -> {
+            TransactionLimit part = new TransactionLimit(partBytes, () -> {
                 if (--left[0] == 0) {
                     throw new IllegalStateException("simulated crash");
                 }

@@ -35,7 +35,6 @@ import org.lmdbjava.Txn;
 /** Interrupts a multi-transaction install after each transaction, and checks that the next start completes it. */
 @Timeout(120)
 class InstallCrashTest {
-    private static final long PART_BYTES = 128 << 10;
 
     /** Small enough that an install must grow the map first. */
     private static final long MAP_BYTES = 1 << 20;
@@ -51,6 +50,7 @@ class InstallCrashTest {
     private final MemoryStateStore source = new MemoryStateStore(new MemoryStateStore.Disk());
     private Digest target = Digest.ZERO;
     private Digest targetBefore = Digest.ZERO;
+    private long partBytes = 128 << 10;
     private long localSeq = 5;
     private Digest localRoot = Digest.ZERO;
 
@@ -61,7 +61,7 @@ class InstallCrashTest {
 
     private LmdbStateStore open() {
         return LmdbStateStore.open(
-                folder, MAP_BYTES, new TransactionLimit(PART_BYTES, this::committed), callbacks::add, failures::add);
+                folder, MAP_BYTES, new TransactionLimit(partBytes, this::committed), callbacks::add, failures::add);
     }
 
     private void committed() {
@@ -221,6 +221,8 @@ class InstallCrashTest {
     @Test
     @Tag("slow")
     void resumesIfAllEntriesAreNew() throws Exception {
+        // Appended keys share their pages, so they need small transactions to span several.
+        partBytes = 2 << 10;
         assertThat(cutEverywhere(0, 600)).isGreaterThan(4);
     }
 
