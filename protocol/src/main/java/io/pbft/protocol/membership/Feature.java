@@ -80,6 +80,9 @@ public enum Feature {
     /** A successor moves ZooKeeper's zxid ahead, as a restore does. The successor's generation decides. */
     SUCCESSOR_ZXIDS(Release.V0_10),
 
+    /** The revision and the zxid also jump if a backup never used their service. The cluster's generation decides. */
+    FIRST_USE_AFTER_RESTORE(Release.V0_10),
+
     /** An embedded or unpinned service that does not check permissions itself gets a guard, and a denial has its own code. */
     GUARDED_SERVICES(Release.V0_10),
 

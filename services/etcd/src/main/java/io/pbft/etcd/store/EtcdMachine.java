@@ -92,6 +92,14 @@ public final class EtcdMachine implements StateMachine {
         return OptionalLong.of(meta.revision);
     }
 
+    /** Like {@link #advanceAfterRestore}, but only for a service that has never been used. */
+    public static void advanceIfUnused(State state, long nowMillis) {
+        if (state.get(Keys.META).isEmpty()) {
+            state.put(Keys.META, StoreMetadata.read(state, true).encode());
+            advanceAfterRestore(state, nowMillis);
+        }
+    }
+
     @Override
     public boolean checksPermissions() {
         return true;

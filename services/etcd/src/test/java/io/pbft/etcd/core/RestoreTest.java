@@ -35,6 +35,18 @@ class RestoreTest {
     }
 
     @Test
+    void unusedStoreServesWritesAndWatchesAfterItsRevisionHasAdvanced() {
+        cluster.state.scan(Bytes.EMPTY, Bytes.EMPTY, 100).forEach(entry -> cluster.state.delete(entry.key()));
+        EtcdMachine.advanceIfUnused(cluster.state, NOW);
+        long revision = cluster.put("k", "v");
+        assertThat(revision).isGreaterThan(1_000_000_000);
+        cluster.advance(5_000);
+        WatchCreateRequest watch =
+                new WatchCreateRequest(utf8("k"), Bytes.EMPTY, revision, false, List.of(), false, 0, false);
+        assertThat(cluster.watch().send(watch).get(1).events()).hasSize(1);
+    }
+
+    @Test
     void laterRestoreOfTheSameBackupExceedsTheRevisionsOfAnEarlierOne() {
         long hourOfWrites = 3_600 * 20_000L;
         assertThat(restore(new LocalCluster(), NOW + 3_600_000)).isGreaterThan(restore(cluster, NOW) + hourOfWrites);

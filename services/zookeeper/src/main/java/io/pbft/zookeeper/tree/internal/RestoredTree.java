@@ -37,6 +37,18 @@ public final class RestoredTree {
         });
     }
 
+    /** Like {@link #advance}, but only for a service that has never been used. */
+    public static void advanceIfUnused(State state, long nowMillis) {
+        if (state.get(Keys.COUNTERS).isEmpty()) {
+            StateBuffer nodes = new StateBuffer(state);
+            new Tree(nodes).createBuiltInNodes();
+            nodes.commit();
+            nodes.writeTo(state);
+            state.put(Keys.COUNTERS, new TreeCounters().encode());
+            advance(state, nowMillis);
+        }
+    }
+
     /**
      * A client that resumed its session would not notice that its later locks and the changes that it has watched are gone.
      * Without its key, the session is reported as expired, and keeps its ephemeral nodes until its timeout.
