@@ -11,6 +11,20 @@ import io.pbft.crypto.Bytes;
  *
  * <p>{@link ClientReplyGroups} and {@link ReplicaReplyGroups} implement the two sides. They exchange group frames, which
  * the {@link FrameHandler} never sees. All methods except {@link #tryForward} run on the connection's event loop.
+ *
+ * <p>A group frame has the highest bit of its length set. The frames are these:
+ *
+ * <ul>
+ *   <li>The first group frame of a client contains a unique member number (i64) and a random token of 16 bytes.
+ *       Connections with the same token form a group. A process uses a different secret token for each replica.
+ *   <li>A replica may then send a reply of up to 2 KiB on any connection of the group, after the addressee's member
+ *       number. A client ignores unknown member numbers.
+ *   <li>A replica may confirm each member with the member number -1 followed by the byte 1. Confirmed members may carry
+ *       each other's requests of up to 2 KiB, after the sender's member number. The replica applies the sender's
+ *       limits, and retains only its latest such request while the sender is paused. A client therefore takes part only
+ *       with each replica's first copy of its only outstanding request. If the carrier is paused, revoked or closed,
+ *       the sender retransmits on its own connections.
+ * </ul>
  */
 interface ReplyGroupMember {
     /** The size of the secret that identifies a group. */

@@ -22,6 +22,20 @@ import java.util.function.Predicate;
  * A shorter encoding of a {@link Reply}, in which one proof covers all items and an item omits the fields that follow
  * from its predecessor. Decoding restores every leaf and path, so verification and receipts do not depend on the
  * encoding. It is used only on connections, and never signed or stored. Thread-safe.
+ *
+ * <p>The frame has the code 96, the signed REPLY-ROOT, a list of 1 to 1,024 items in ascending order of their index,
+ * and the proof. It need not be canonical. Each item starts with its kind as a u8:
+ *
+ * <ul>
+ *   <li>0: index u32, leaf, result as optional bytes.
+ *   <li>1: operation digest, result digest, result as optional bytes. The index and number follow those of the
+ *       preceding item, and the other fields equal that item's.
+ *   <li>2: operation digest. The result is also that of the preceding item, and must be absent or have at most 64
+ *       bytes.
+ * </ul>
+ *
+ * <p>The proof has no count. It consists of the digests on the items' paths that cannot be computed from their leaves,
+ * level by level from the leaves upward, and from left to right within a level.
  */
 public final class CompactReplyCodec {
     private static final byte CODE = 96;

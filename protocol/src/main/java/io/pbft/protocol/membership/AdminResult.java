@@ -17,7 +17,28 @@ import io.pbft.protocol.wire.WireWriter;
 import java.util.List;
 import java.util.Optional;
 
-/** The result of an {@link AdminOperation}. */
+/**
+ * The result of an {@link AdminOperation}.
+ *
+ * <p>A result starts with its code as a u8. The fields use the types of docs/reference/wire-format.md:
+ *
+ * <ul>
+ *   <li>1, verdict: the code of the verdict u8, number i64.
+ *   <li>2, registrations: number i64, needed u32, list of registration, more bool.
+ *   <li>3, change: the optional fields of operation 1.
+ *   <li>4, plan: the fields of operation 5.
+ *   <li>5, era: number i64, id digest, base seq i64, base state digest, leader u8, optional fields of operation 5,
+ *       boundary i64 (0 if none is scheduled), optional fields of the pending operation 9, ready learners list of u8.
+ *   <li>6, timers: list of (service bytes, client u32, name bytes, failed bool, time i64), next bytes (empty on the
+ *       last page).
+ *   <li>7, settings: revision i64, limit i64, size i64, measuring bool, disabled services.
+ *   <li>8, quotas: list of (client u32, limit i64, usage i64) ascending by client, more bool.
+ *   <li>9, ledger budgets: list of (organization text, bytesPerDay i64, usage i64).
+ *   <li>10, grant: grant, active clients list of u32, changes u32, client with the shared quota optional u32.
+ *   <li>11, reservations: expulsions as list of (name text, count u32), restored identities as list of (name text,
+ *       generation u32), used keys that no client has as ascending list of key, more bool.
+ * </ul>
+ */
 public sealed interface AdminResult {
     /** The outcome of a change, with its wire code. */
     enum Verdict {
