@@ -31,7 +31,8 @@ class CommandExamplesTest {
 
     /** Matches a command between backquotes, or in a listing up to its trailing comment. */
     private static final Pattern EXAMPLE = Pattern.compile(
-            "(?:^ {2,4}(?:.* \\| )?|`)(?:\\./)?pbft (?<words>[^`|>&]*?)(?= {2}|[`|>&]|$)", Pattern.MULTILINE);
+            "(?:^ {2,8}(?:.* \\| |.* -u pbft (?:-- )?)?|`)(?:\\./)?pbft (?<words>[^`|>&]*?)(?= {2}|[`|>&]|$)",
+            Pattern.MULTILINE);
 
     /** Matches a placeholder, which prevents the values of an example from being checked. */
     private static final Pattern PLACEHOLDER = Pattern.compile("\\b[A-Z]+\\b|\\.\\.\\.");
@@ -45,7 +46,7 @@ class CommandExamplesTest {
             manual.filter(file -> file.toString().endsWith(".md")).forEach(pages::add);
         }
         for (Path page : pages) {
-            examples += check(ROOT.relativize(page).toString(), read(page), unknown);
+            examples += check(ROOT.relativize(page).toString(), read(page).replaceAll("\\\\\n *", ""), unknown);
         }
         assertThat(unknown).isEmpty();
         assertThat(examples).isGreaterThan(100);

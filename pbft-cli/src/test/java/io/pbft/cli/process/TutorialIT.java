@@ -3,6 +3,7 @@ package io.pbft.cli.process;
 import static java.nio.charset.StandardCharsets.ISO_8859_1;
 import static java.util.stream.Collectors.joining;
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.junit.jupiter.api.Assumptions.assumeFalse;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.ObjectMapper;
@@ -93,11 +94,75 @@ class TutorialIT {
     @Timeout(600)
     @Tag("long")
     void firstServiceTutorialWorksAsWritten(@TempDir Path temp) throws Exception {
+        followFirstService("verify", temp);
+    }
+
+    /** The module of the examples already runs the bank's tests. */
+    @Test
+    @Timeout(600)
+    void firstServiceTutorialWorksWithoutTheTestsOfItsProject(@TempDir Path temp) throws Exception {
+        followFirstService("-Dmaven.test.skip package", temp);
+    }
+
+    private void followFirstService(String goals, Path temp) throws Exception {
         String page = page("first-service.md")
+                .replace("pom.xml verify", "pom.xml " + goals)
                 .replace("./pbft up ", "./pbft up --base-port " + ClusterFixture.reserveFourPorts() + " ")
                 .replace("\nmvn ", "\n" + Maven.withEmptyRepository(temp));
         assertThat(followInCheckout(page, temp.resolve("cluster"))).isEqualTo(2);
         assertThat(servers).hasSize(1);
+    }
+
+    @Test
+    @Timeout(600)
+    void firstPageOfTheConsortiumTutorialWorksAsWritten(@TempDir Path temp) throws Exception {
+        String page = page("several-organizations.md")
+                .replace("./pbft up ", "./pbft up --base-port " + ClusterFixture.reserveFourPorts() + " ");
+        assertThat(followInCheckout(page, temp.resolve("cluster"))).isEqualTo(4);
+    }
+
+    /** Each machine is a directory, and the guide's command without systemd starts the replicas. */
+    @Test
+    @Timeout(600)
+    void deploymentGuideWorksOnOneMachine(@TempDir Path temp) throws Exception {
+        String guide = page("../how-to/deploy.md").replace("\\\n", "");
+        Path dir = temp.resolve("D");
+        List<Integer> ports = FreePorts.reserveOn("127.0.0.1", 4);
+        String init = command(guide, "init");
+        for (int i = 0; i < 4; i++) {
+            run(command(guide, "key generate").replace("/var/lib/pbft", "m" + i + " > KEY_" + "ABCD".charAt(i)), dir);
+            init = init.replace("abcd".charAt(i) + ".example:7000", "127.0.0.1:" + ports.get(i));
+        }
+        run(init, dir);
+        for (int i = 0; i < 4; i++) {
+            String replica = command(guide, "replica").replace("/var/lib/pbft", "m" + i);
+            startServer(replica.replace("replica-0", "D/packs/replica-" + i), dir, " serves");
+        }
+        // The doctor's findings depend on the test machine's disk.
+        String doctor = command(guide, "doctor").replace("\n", " || [ $? = 1 ]\n");
+        assertThat(run(command(guide, "limit") + doctor + command(guide, "put"), dir))
+                .endsWith("ok\n");
+    }
+
+    /** Returns the guide's first example of a command. */
+    private static String command(String guide, String name) {
+        Matcher command = Pattern.compile("pbft " + name + " --dir [^`\n]*").matcher(guide);
+        assertThat(command.find()).as(name).isTrue();
+        return "./" + command.group() + "\n";
+    }
+
+    @Test
+    void encryptionGuideEncryptsANewAndAnExistingKey(@TempDir Path temp) throws Exception {
+        Path dir = temp.resolve("D");
+        assumeFalse(run("command -v openssl || true\n", dir).isEmpty(), "OpenSSL is not installed");
+        String commands = page("../how-to/encrypt-keys.md")
+                .lines()
+                .takeWhile(line -> !line.contains("systemd-creds"))
+                .filter(line -> line.startsWith("    "))
+                .collect(joining("\n", "", "\n"))
+                .replace(" pbft ", " ./pbft ");
+        run("XDG_RUNTIME_DIR=$PWD\nopenssl genpkey -algorithm ed25519 -out key.pem\n" + commands, dir);
+        assertThat(filesWith(Bytes.utf8("BEGIN ENCRYPTED PRIVATE KEY"), temp)).hasSize(2);
     }
 
     @Test
