@@ -144,7 +144,7 @@ final class ClientCallCheck {
         openCallCount++;
         var unused = call.whenComplete((reply, failure) -> openCallCount--);
         long millis = deadline.toMillis()
-                + DEADLINE_TICKS * world.options().parameters().tickMillis();
+                + (long) DEADLINE_TICKS * world.options().parameters().tickMillis();
         world.eventQueue().scheduleAfter(1_000 * millis, () -> {
             if (!call.isDone()) {
                 report("calls", "a call is still open after its deadline");

@@ -459,7 +459,8 @@ class TableChangesTest {
                 "false | static final class Box { int x; } record R(Box b) {} static final R X = new R(new Box());"
                         + " | X.b().x",
                 "false | enum E { X; final List<Integer> all = new ArrayList<>(); } | E.valueOf(\"X\").all.size()",
-                "false | enum E { X; private static final Set<E> S = new TreeSet<>(); static int f() { return S.size(); } }"
+                "false | enum E { X; private static final Set<E> S = new TreeSet<>();"
+                        + " static int f() { return S.size(); } }"
                         + " | Optional.of(n).map(each -> E.f()).get()",
                 "false | enum E { X; private static final int[] A = {1}; int f() { return A[0]; } } | E.X.f()",
                 "false | enum E implements java.util.function.IntSupplier { X; private static final int[] A = {1};"

@@ -148,6 +148,7 @@ public sealed interface Input {
      * next batch may start a chain of outcomes under these settings, it must therefore wait until the current state is a
      * stable checkpoint (rule: checkpoint before a jar change).
      */
+    @SuppressWarnings("exports") // Only the driver creates this input.
     record UnconfirmedState(long seq, StoredSettings settings) implements Input {}
 
     /**

@@ -20,7 +20,7 @@ final class TextRules {
 
     /** Matches the start of a repository that is a directory, such as the starter's {@code lib}, and so names no registry. */
     private static final Pattern DIRECTORY_REPOSITORY = Pattern.compile(
-            "<(?:repository|mirrors)>(?=(?:[^<]*<(?!url>)){0,8}[^<]*<url>(?:\\$\\{project\\.baseUri}|%s<))");
+            "<(?:repository|mirrors?)>(?=(?:[^<]*<(?!url>)){0,8}[^<]*<url>(?:\\$\\{project\\.baseUri}|%s<))");
 
     private static final Pattern TICKET = Pattern.compile("(?i)\\bissue #?\\d+\\b");
 
