@@ -1,8 +1,8 @@
 package io.pbft.replica.driver;
 
 import io.pbft.checkpoint.store.StateStore;
+import io.pbft.protocol.ConfigException;
 import io.pbft.protocol.message.Decision;
-import io.pbft.replica.Releases;
 import io.pbft.replica.core.Config;
 import io.pbft.replica.host.MissingJarError;
 import io.pbft.replica.transfer.DecisionSpool;
@@ -67,7 +67,7 @@ final class SpoolReplay {
         }
         try {
             return executeUpTo(limit);
-        } catch (MissingJarError | Releases.MissingReleaseError e) {
+        } catch (MissingJarError | ConfigException e) {
             // A later state may no longer need that code.
             return Optional.of("it lacks the code for sequence number " + (executedSeq + 1) + ": " + e.getMessage());
         }
