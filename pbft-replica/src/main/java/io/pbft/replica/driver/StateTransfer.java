@@ -103,8 +103,10 @@ final class StateTransfer {
             provenSeq = next.seq();
         }
         hasSignedStates = kept.size() > 1;
-        boolean keepsBase = isSpooling && !hasSignedStates && next.seq() > baseSeq && next.seq() >= target.seq();
+        boolean keepsBase = isSpooling && !hasSignedStates && next.seq() > baseSeq && next.seq() >= replayLimit;
         target = next;
+        // The core may return from a target with only f + 1 signatures to an earlier, stable one.
+        awaitedSeq = Math.min(awaitedSeq, next.seq());
         sync.keep(kept);
         if (!keepsBase) {
             stopSpooling();

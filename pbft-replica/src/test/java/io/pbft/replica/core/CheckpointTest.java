@@ -321,6 +321,30 @@ class CheckpointTest {
     }
 
     @Test
+    @DisplayName("A peer that delays its CHECKPOINTs cannot keep the target of a running transfer unstable")
+    void runningTransferFollowsStableCheckpointsWhileTheyAdvance() {
+        world.link = letter -> letter.to() != 3;
+        order(1, 40);
+        world.holdSnapshots = true;
+        world.link = letter -> letter.to() != 3 || letter.message() instanceof Status;
+        for (long seq = 16; seq <= 36; seq += 4) {
+            world.receive(3, 2, new StableProof(world.checkpointCertificate(seq, Digest.ZERO)));
+            world.receive(3, 0, world.checkpoint(0, seq + 4, Digest.ZERO));
+            world.receive(3, 1, world.checkpoint(1, seq + 4, Digest.ZERO));
+            world.tick(world.ticks(2 * world.parameters.statusIntervalMillis()));
+        }
+        assertThat(world.node(3).effects(Effect.InstallState.class))
+                .hasSizeGreaterThan(2)
+                .allSatisfy(install -> assertThat(install.checkpoint().proof()).hasSize(3));
+
+        world.tick(world.ticks(8 * world.parameters.statusIntervalMillis()));
+        assertThat(world.node(3).effects(Effect.InstallState.class))
+                .as("without a later stable checkpoint, f + 1 signatures suffice")
+                .last()
+                .matches(install -> install.checkpoint().seq() == 40);
+    }
+
+    @Test
     void outdatedStateTransferSwitchesToNewerCheckpoint() {
         world.link = letter -> letter.to() != 3;
         order(1, 20);

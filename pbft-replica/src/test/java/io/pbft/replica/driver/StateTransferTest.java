@@ -232,6 +232,19 @@ class StateTransferTest {
     }
 
     @Test
+    void spoolSurvivesTheReturnFromAnUnstableTargetToAStableOne() {
+        start(WRITER);
+        runUntilReplay();
+        long unstableSeq = target.seq() + 100L * INTERVAL;
+        transfer.setTarget(
+                new CheckpointCertificate(unstableSeq, Digest.ZERO, List.of()), Map.of(target.seq(), target.state()));
+        run(RETARGET_TICKS / 2);
+        assertThat(run(TICKS_MAX)).isTrue();
+        assertThat(fetchedStates).isEqualTo(2);
+        assertThat(replayEvents).hasSize(1);
+    }
+
+    @Test
     void nothingIsReplayedBeforeTheProofOfALaterCheckpointIsDurable() {
         journalSyncs = false;
         start(WRITER);

@@ -118,7 +118,7 @@ final class StateTransferTrigger {
         if (state.isTransferringState()) {
             // The peers keep advancing and eventually discard the current target. Retargeting fetches only the
             // difference.
-            return state.currentTick() - transferStartTick >= timeout ? target : null;
+            return isRetargetDue() ? target : null;
         }
         boolean stuck = isStuck();
         if (state.lastExecuted() >= target.seq()) {
@@ -138,6 +138,10 @@ final class StateTransferTrigger {
     CheckpointCertificate targetToSignBoundary() {
         CheckpointCertificate target = certificateAhead != null ? certificateAhead : state.stableCheckpoint();
         return DivergenceRecovery.isLastIntervalOfEra(state, target.seq()) && isStuck() ? target : null;
+    }
+
+    private boolean isRetargetDue() {
+        return state.currentTick() - transferStartTick >= timeout;
     }
 
     private boolean isStuck() {
@@ -179,6 +183,11 @@ final class StateTransferTrigger {
         if (known == null || (certificateAhead != null && certificateAhead.seq() >= known.seq())) {
             return null;
         }
+        if (running != null && (certificateAhead != null || !isRetargetDue())) {
+            // A replay can end only at a stable checkpoint. A peer that delays its CHECKPOINTs could otherwise keep the
+            // target unstable forever (rule: replayed transfer).
+            return null;
+        }
         return idleIntervals >= intervals || weakSeqIntervals >= PROGRESS_TIMEOUTS_MAX * intervals ? known : null;
     }
 
@@ -200,12 +209,12 @@ final class StateTransferTrigger {
         requestedTarget = null;
         CheckpointCertificate activeTarget = state.transferTarget();
         state.startStateTransfer(target);
+        restartRetargetTimer();
         if (activeTarget != null && isSameCheckpoint(activeTarget, target)) {
             // The running transfer has the same target, which has been certified since. A second installation would
             // undo the batches that are executed after the first one completes.
             return true;
         }
-        transferStartTick = state.currentTick();
         state.reportEvent(
                 out,
                 CoreEvent.STATE_TRANSFER_STARTED,
