@@ -36,6 +36,7 @@ import io.pbft.replica.server.net.MessageCounters;
 import io.pbft.replica.transfer.MemorySpoolFile;
 import io.pbft.simulator.NodeFault;
 import io.pbft.simulator.check.CoverageProbes;
+import io.pbft.simulator.model.ModelStep;
 import io.pbft.simulator.model.StepRecorder;
 import io.pbft.simulator.world.SimJournal;
 import java.util.List;
@@ -76,6 +77,8 @@ final class SimProcess {
 
     /** The store's checkpoint as last seen while a state transfer was replaying, or 0. */
     private long lastReplayedSeq;
+
+    private boolean hasReplayed;
 
     /** The duration of the running batch, or 0 once it has elapsed. */
     private long busyMillis;
@@ -201,6 +204,20 @@ final class SimProcess {
                     era.members().has(host.index()));
         }
         lastReplayedSeq = seq;
+        hasReplayed |= isReplaying;
+    }
+
+    /**
+     * Reports the checkpoint that an interrupted replay leaves on disk. The model treats it as an installed state, and
+     * therefore checks that f + 1 replicas have signed its sequence number.
+     */
+    private void reportInterruptedReplay() {
+        if (hasReplayed && !ended && host.isCorrect() && era.members().has(host.index())) {
+            long seq = resources.store().durableSeq();
+            if (seq > report().lastExecuted()) {
+                observer.onModelStep(new ModelStep.Install(host.index(), seq));
+            }
+        }
     }
 
     /** Returns whether a vote is obsolete. A server skips such votes unless its verifiers run ahead of its core. */
@@ -234,6 +251,7 @@ final class SimProcess {
     /** Kills the process. A random part of the write in progress survives. */
     void kill() {
         reportStableState();
+        reportInterruptedReplay();
         ended = true;
         resources.journal().crash();
     }
@@ -241,6 +259,7 @@ final class SimProcess {
     /** Shuts down gracefully and flushes the journal. */
     void stop() {
         reportStableState();
+        reportInterruptedReplay();
         ended = true;
         driver.releaseReservation();
         resources.journal().flushAndClose();
@@ -402,6 +421,7 @@ final class SimProcess {
 
         @Override
         public void onHalted(Throwable cause) {
+            reportInterruptedReplay();
             ended = true;
             resources.journal().crash();
             resources.onHalt().accept(cause);
