@@ -17,7 +17,12 @@ class ReplayedTransferTest {
     private static final String SLOW_TRANSFER = " --crash 3@100 --restart 3@1500 --slow-disk 3@1500..4000";
 
     private static SimResult run(String options) {
-        String line = "--seed 1 --clients 4 --read-share 0 --latency 20ms..25ms --disk-latency 5ms..8ms"
+        return run(1, 0, options);
+    }
+
+    private static SimResult run(int seed, double readShare, String options) {
+        String line = "--seed " + seed + " --read-share " + readShare
+                + " --clients 4 --latency 20ms..25ms --disk-latency 5ms..8ms"
                 + " --parameters checkpointInterval=4,window=16,statusIntervalMillis=50" + options;
         return Simulation.run(SimOptions.parse(List.of(line.split(" "))), false);
     }
@@ -46,6 +51,12 @@ class ReplayedTransferTest {
     void replicaRecoversFromACrashDuringTheReplay() {
         SimResult result = run(" --ops 500 --confirm-outcomes" + SLOW_TRANSFER + " --crash 3@3990 --restart 3@4100");
         assertReached(result, TRANSFER_REPLAYED, STATE_TRANSFER);
+    }
+
+    @Test
+    void learnerDoesNotReportAStableCheckpointThatItsReplayDiscards() {
+        SimResult result = run(6, 0.2, " --ops 600 --replace-replica 3@1000 --drop-type state-nodes=0.5");
+        assertReached(result, TRANSFER_REPLAYED, ERA_CHANGE);
     }
 
     @Test

@@ -77,7 +77,11 @@ public final class Learner implements Core {
 
     private @Nullable CheckpointCertificate transferTarget;
     private long transferStartTick;
-    private int retargetMillis = RETARGET_MILLIS;
+    private long lastTargetSeq;
+
+    /** Whether a transfer has requested decisions in order to execute them. */
+    private boolean mayReplay;
+
     private long readyReportCount;
 
     /** Creates a learner that resumes from the state it copied before its last restart. */
@@ -100,7 +104,7 @@ public final class Learner implements Core {
         } else if (input instanceof Input.StateInstalled installed) {
             onInstalled(installed, out);
         } else if (input instanceof Input.DecisionsWanted wanted) {
-            retargetMillis = REPLAY_RETARGET_INTERVALS * config.parameters().statusIntervalMillis();
+            mayReplay = true;
             Status request = new Status(config.era().firstView(), false, wanted.afterSeq(), latestStable.seq(), false);
             out.add(new Effect.Send(NodeId.replica(wanted.peer()), request));
         } else if (input instanceof Input.TransferFinishing) {
@@ -156,6 +160,8 @@ public final class Learner implements Core {
 
     private void fetchStateIfBehind(Effects out) {
         CheckpointCertificate activeTarget = transferTarget;
+        int retargetMillis =
+                mayReplay ? REPLAY_RETARGET_INTERVALS * config.parameters().statusIntervalMillis() : RETARGET_MILLIS;
         // A running transfer normally gets some time to finish before it switches to a newer checkpoint. But until
         // f + 1 members have sent proofs, the target may be an old checkpoint from a faulty member, which the correct
         // ones have discarded. That member alone would then set the pace of the transfer, so switch immediately
@@ -167,6 +173,7 @@ public final class Learner implements Core {
             return;
         }
         transferTarget = latestStable;
+        lastTargetSeq = latestStable.seq();
         transferStartTick = tick;
         reportEvent(out, CoreEvent.STATE_TRANSFER_STARTED, latestStable.seq(), latestStable.state());
         out.add(new Effect.InstallState(latestStable));
@@ -193,7 +200,8 @@ public final class Learner implements Core {
                 config.era().firstView(),
                 false,
                 stateSeq,
-                stateSeq,
+                // A replay discards the copied state, so report the target instead, as a member does.
+                mayReplay ? lastTargetSeq : stateSeq,
                 stateRoot,
                 0,
                 0,
