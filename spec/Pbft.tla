@@ -1,5 +1,5 @@
 -------------------------------- MODULE Pbft --------------------------------
-(* Specifies the safety-relevant part of docs/explanation/protocol.md: which messages a replica may send, given the *)
+(* Specifies the safety-relevant part of the protocol (spec/rules.md): which messages a replica may send, given the *)
 (* messages sent so far. See spec/model.md. Names in brackets refer to the Java code. *)
 (*                                                                                                                 *)
 (* A batch is represented by its digest. Signatures are modeled by restricting senders: a correct replica sends only *)
