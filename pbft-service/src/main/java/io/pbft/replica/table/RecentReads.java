@@ -21,9 +21,11 @@ public final class RecentReads {
     private static final RecentReads NONE = new RecentReads();
 
     /** The state of one operation, which passes the key of each of its writes to {@link #forget}. */
+    @ApiStatus.Internal
     public interface Owner {
-        @ApiStatus.Internal
-        RecentReads recentReads();
+        default RecentReads recentReads() {
+            return NONE;
+        }
     }
 
     /** @param row is empty if the row is absent, or if the service could change it */
