@@ -5,6 +5,8 @@ import static org.assertj.core.api.Assertions.assertThat;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.Collection;
 import java.util.Comparator;
 import java.util.LinkedHashMap;
 import java.util.List;
@@ -17,6 +19,8 @@ import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import picocli.CommandLine;
 import picocli.CommandLine.Help;
+import picocli.CommandLine.Model.ArgSpec;
+import picocli.CommandLine.Model.CommandSpec;
 import picocli.CommandLine.Model.OptionSpec;
 import picocli.CommandLine.Model.UsageMessageSpec;
 
@@ -29,9 +33,8 @@ class CommandReferenceTest {
     private static final int SHARED_COMMANDS_MIN = 7;
     private static final String SHARED_INTRODUCTION = """
             Every command accepts `--verbose`, `--passphrase-file`, `--ask-passphrase`, `--help` and `--version`.
-            It accepts the other options of this list
-            if its usage line names them. If a command's section describes an option with the same name, that
-            description applies.
+            It accepts the other options of this list if its usage line names them. If a command's section describes
+            an option with the same name, that description applies.
 
             """;
 
@@ -113,10 +116,24 @@ class CommandReferenceTest {
         var sections = new LinkedHashMap<>(command.getHelpSectionMap());
         sections.put(UsageMessageSpec.SECTION_KEY_OPTION_LIST, help -> help.optionListExcludingGroups(own));
         command.getCommandSpec().usageMessage().sectionMap(sections);
-        return command.getUsageMessage(Help.Ansi.OFF)
-                .replaceAll(" \\[(-hV|--verbose|--ask-passphrase|--passphrase-file=\\s*FILE)]", "")
+        return command.setHelpFactory(HelpWithoutGlobalOptions::new)
+                .getUsageMessage(Help.Ansi.OFF)
                 .replaceAll("(?m)^ +\n", "")
                 .replaceAll("\n{3,}", "\n\n");
+    }
+
+    private static final class HelpWithoutGlobalOptions extends Help {
+        HelpWithoutGlobalOptions(CommandSpec command, ColorScheme colors) {
+            super(command, colors);
+        }
+
+        @Override
+        protected Ansi.Text createDetailedSynopsisOptionsText(
+                Collection<ArgSpec> done, Comparator<OptionSpec> order, boolean clustersFlags) {
+            List<ArgSpec> omitted = new ArrayList<>(done);
+            GLOBAL_OPTIONS.forEach(name -> omitted.add(commandSpec().findOption(name)));
+            return super.createDetailedSynopsisOptionsText(omitted, order, clustersFlags);
+        }
     }
 
     private static Help plainHelp(CommandLine command) {

@@ -30,7 +30,6 @@ import java.time.Duration;
 import java.util.List;
 import java.util.function.Consumer;
 import org.junit.jupiter.api.AutoClose;
-import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
@@ -63,24 +62,34 @@ class EmbeddedBackupTest {
         }
     }
 
-    @BeforeEach
-    void start() {
+    private void start(int generation) throws IOException {
         dir = temp.resolve("cluster");
         backup = temp.resolve("backup");
         NewCluster.local(4).in(dir);
+        ClusterFixture.lowerGeneration(dir, generation);
         List.of(0, 1, 2).forEach(id -> replicas.start(dir, id, new Words()));
         write("early");
     }
 
-    @Test
-    void journalIsListedInsteadOfBeingExecutedWithOtherCode() throws IOException {
+    private CommandRun exportAfterALateWrite(int generation) throws IOException {
+        start(generation);
         ClusterFixture.run("backup", "--dir", dir, "--id", 0, temp.resolve("first"));
         write("late");
         replicas.stopAll();
         ClusterFixture.run("backup", "--accept-risks", "--dir", dir, "--id", 0, backup);
-
         CommandRun export = CommandRun.of("export", "--accept-risks", "--dir", dir, "--backup", backup);
         assertThat(export.exit()).as(export.err()).isZero();
+        return export;
+    }
+
+    @Test
+    void confirmedOutcomesOfTheJournalNeedNoCode() throws IOException {
+        assertThat(exportAfterALateWrite(7).out()).contains("early", "late");
+    }
+
+    @Test
+    void unconfirmedJournalIsListedInsteadOfBeingExecutedWithOtherCode() throws IOException {
+        CommandRun export = exportAfterALateWrite(6);
         assertThat(export.out()).contains("early").doesNotContain("late");
         assertThat(export.err()).contains("is left out, with operations", "were embedded");
         JsonNode restored = Json.parse(ClusterFixture.run(
@@ -103,6 +112,7 @@ class EmbeddedBackupTest {
 
     @Test
     void warningNamesAStalledDisk() throws IOException {
+        start(7);
         // The first backup causes a checkpoint, and the votes for a later write follow it in the journal.
         ClusterFixture.run("backup", "--dir", dir, "--id", 0, temp.resolve("first"));
         write("late");

@@ -15,6 +15,7 @@ import io.pbft.cli.service.TestJars;
 import io.pbft.client.ClientConfig;
 import io.pbft.client.PbftClient;
 import io.pbft.crypto.Bytes;
+import io.pbft.crypto.Ed25519;
 import io.pbft.protocol.ClusterConfig;
 import io.pbft.protocol.service.Rejection;
 import io.pbft.protocol.service.Service;
@@ -39,7 +40,6 @@ import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.Semaphore;
 import org.junit.jupiter.api.AfterEach;
-import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
@@ -82,12 +82,14 @@ class SurvivorBackupTest {
         }
     }
 
-    @BeforeEach
-    void takeACheckpoint() throws IOException {
+    /** From generation 7 on, the replicas confirm the outcomes of all batches, so their journals need no code. */
+    private void takeACheckpoint(int generation) throws IOException {
         dir = temp.resolve("cluster");
         jar = TestJars.of(temp, Faulty.class);
         pinnedJars = Files.createDirectory(temp.resolve("pinned"));
-        cluster = NewCluster.local(4).in(dir);
+        NewCluster.local(4).in(dir);
+        ClusterFixture.lowerGeneration(dir, generation);
+        cluster = ClusterConfig.read(dir.resolve("cluster.json"), new Ed25519());
         List.of(0, 1, 2, 3).forEach(this::start);
         put("early");
         assertThat(backUp(3, "first").required("upToDate").asBoolean()).isTrue();
@@ -102,6 +104,7 @@ class SurvivorBackupTest {
 
     @Test
     void restartedSurvivorWithoutAQuorumIsNotUpToDateButKeepsItsJournal() throws IOException {
+        takeACheckpoint(6);
         // The quorum now needs the COMMIT of replica 3.
         replicas.stop(2);
         put("acknowledged");
@@ -121,7 +124,8 @@ class SurvivorBackupTest {
     }
 
     @Test
-    void replicaThatMissedAWriteIsUpToDateOnlyWithIt() {
+    void replicaThatMissedAWriteIsUpToDateOnlyWithIt() throws IOException {
+        takeACheckpoint(7);
         replicas.stop(3);
         put("acknowledged");
         start(3);
@@ -134,6 +138,7 @@ class SurvivorBackupTest {
 
     @Test
     void stuckReplicaYieldsEverythingBeforeTheOperationThatNeverReturns() throws Exception {
+        takeACheckpoint(7);
         replicas.stop(2);
         put("acknowledged");
         long stuckSeq = awaitExecution(3) + 1;
@@ -172,6 +177,7 @@ class SurvivorBackupTest {
 
     @Test
     void jarThatTheReplicasDidNotRunCannotExecuteTheirJournal() throws IOException {
+        takeACheckpoint(7);
         replicas.stop(2);
         put("acknowledged");
         awaitExecution(3);
@@ -187,6 +193,7 @@ class SurvivorBackupTest {
 
     @Test
     void journalThatActivatesAPinnedJarNeedsThatJarOnlyToRunAgain() throws IOException {
+        takeACheckpoint(7);
         Path second = TestJars.pinned(pinnedJars, 2, "second-answer");
         ClusterFixture.run("service", "activate", "--accept-risks", "--dir", dir, second);
         ClusterFixture.run("call", "--dir", dir, "--service", "echo", "--encoding", "text", "call");
@@ -225,7 +232,8 @@ class SurvivorBackupTest {
     }
 
     @Test
-    void replayReportsAnUnconfirmedJarButNotItsRejection() {
+    void replayReportsAnUnconfirmedJarButNotItsRejection() throws IOException {
+        takeACheckpoint(6);
         replicas.stop(2);
         Runnable reject = () -> {
             throw new Rejection("NO_FUNDS", "the account is empty");
@@ -251,6 +259,7 @@ class SurvivorBackupTest {
 
     @Test
     void journalAfterAnEraBoundaryVerifiesWithTheConfigurationBeforeIt() throws IOException {
+        takeACheckpoint(7);
         Path earlier = Files.copy(dir.resolve("cluster.json"), temp.resolve("earlier.json"));
         ClusterFixture.run("params", "set", "--dir", dir, "sessionWindow=2048");
         replicas.awaitEra(1);

@@ -7,6 +7,7 @@ import io.pbft.cli.Main;
 import io.pbft.cli.cluster.ClusterDirectory;
 import io.pbft.cli.support.CommandRunner;
 import io.pbft.cli.support.EnvironmentDefaults;
+import io.pbft.protocol.membership.InitialServices;
 import io.pbft.support.Exit;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -16,12 +17,14 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 class LocalFoundingTest {
+    private final ClusterDirectory.Layout layout =
+            ClusterDirectory.Layout.of(4, 1, "127.0.0.1", 7_000).withServices(InitialServices.KEY_VALUE);
+
     @Test
     void failedFoundingRemovesOnlyItsOwnFilesAndCanBeRepeated(@TempDir Path dir) throws Exception {
         Files.createFile(dir.resolve("notes.txt"));
         LocalConsortium consortium = new LocalConsortium(dir);
         List<String> names = List.of("acme", "birch");
-        ClusterDirectory.Layout layout = ClusterDirectory.Layout.of(4, 1, "127.0.0.1", 7_000);
         CommandRunner failing =
                 (out, err, words) -> words[1].equals("install") ? Exit.USAGE : Main.run(out, err, words);
 
@@ -42,8 +45,7 @@ class LocalFoundingTest {
                 .setErr(err)
                 .execute(words);
 
-        new LocalFounding(consortium, strict)
-                .found(List.of("acme", "birch"), ClusterDirectory.Layout.of(4, 1, "127.0.0.1", 7_000), List.of());
+        new LocalFounding(consortium, strict).found(List.of("acme", "birch"), layout, List.of());
 
         assertThat(consortium.marker()).exists();
     }

@@ -244,7 +244,7 @@ class JarLifecycleTest {
     @ParameterizedTest
     @ValueSource(booleans = {true, false})
     void jarThatIsLostOrDoesNotStartMustBeRetiredBeforeItIsReplaced(boolean isLost) throws IOException {
-        Path first = TestJars.write(temp.resolve("first.jar"), TestJars.pinnedEntries(TestJars.class, 1, ""));
+        Path first = TestJars.write(temp.resolve("first.jar"), TestJars.pinnedEntries(NoProvider.class, 1, ""));
         found(first, !isLost);
         Eventually.holds(
                 "all replicas report that they cannot run the jar",
