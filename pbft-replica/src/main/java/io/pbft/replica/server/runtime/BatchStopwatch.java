@@ -37,6 +37,8 @@ final class BatchStopwatch {
     void start(Runnable beforeSlowWork) {
         this.beforeSlowWork = beforeSlowWork;
         nanosByClient.clear();
+        // The replay of a state transfer makes calls outside any measured batch.
+        runningClient = NO_CLIENT;
         batchStartNanos = nanoClock.getAsLong();
     }
 

@@ -38,6 +38,17 @@ class BatchStopwatchTest {
     }
 
     @Test
+    void clientIsNotBlamedForTheReplayOfAStateTransfer() {
+        Map<Integer, Duration> longTurns = new TreeMap<>();
+        call(Kind.OPERATION, 1, Bytes.EMPTY, 0);
+        call(Kind.OPERATION, 1, Bytes.EMPTY, 5_000);
+        stopwatch.start(() -> {});
+        call(Kind.OPERATION, 1, Bytes.EMPTY, 1);
+        stopwatch.stop(longTurns::put);
+        assertThat(longTurns).isEmpty();
+    }
+
+    @Test
     void clientIsNotBlamedForLoadingTheJars() {
         Map<Integer, Duration> longTurns = new TreeMap<>();
         stopwatch.start(() -> {});
