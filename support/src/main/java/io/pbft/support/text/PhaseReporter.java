@@ -7,7 +7,7 @@ import java.util.concurrent.TimeUnit;
 
 /** Periodically prints the current phase of a long command, for work that {@link ProgressReporter} cannot count. Thread-safe. */
 public final class PhaseReporter implements AutoCloseable {
-    private static final long INTERVAL_MILLIS = 5_000;
+    private static final long INTERVAL_MILLIS = 4_000;
 
     private final Timer timer = new Timer("pbft-progress", true);
     private final long startNanos = System.nanoTime();

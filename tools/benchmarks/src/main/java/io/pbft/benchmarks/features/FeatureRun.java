@@ -154,9 +154,9 @@ final class FeatureRun implements AutoCloseable {
         String source = " --backup " + backup() + " --predecessor-genesis " + GENESIS;
         time(
                 "Successor: `genesis build`",
-                "genesis build --threshold 3" + source + RegistryCluster.files(".new"),
+                "genesis build --accept-risks --threshold 3" + source + RegistryCluster.files(".new"),
                 "successor");
-        String approve = "genesis approve @successor" + source + " --dir @new-";
+        String approve = "genesis approve --accept-risks @successor" + source + " --dir @new-";
         time("Successor: one `genesis approve`", approve + "acme", "acme.successor");
         for (String org : FOUNDERS.subList(1, FOUNDERS.size())) {
             cluster.save(org + ".successor", approve + org);
