@@ -282,9 +282,9 @@ class FullDiskIT {
                     .toList()
                     .forEach(CompletableFuture::join);
         }
+        assertThat(service.get(Bytes.utf8("k0"))).contains(value);
         // The state still contains the events of the large values.
         returnSpace(2);
-        assertThat(service.get(Bytes.utf8("k0"))).contains(value);
     }
 
     /** Waits for three checkpoints, and compacts one replica. */
