@@ -3,6 +3,7 @@ package io.pbft.cli.run;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.pbft.checkpoint.State;
+import io.pbft.checkpoint.StateView;
 import io.pbft.checkpoint.store.MemoryStateStore;
 import io.pbft.crypto.Bytes;
 import io.pbft.etcd.codec.Call;
@@ -112,7 +113,7 @@ class FirstUseAfterRestoreTest {
             zxid();
             Bytes page = apply(TreeRequest.SERVICE, new TreeRequest.Entries(Bytes.EMPTY).encode());
             return TreeResult.Page.decode(page).entries().stream()
-                    .map(State.Entry::key)
+                    .map(StateView.Entry::key)
                     .toList();
         }
     }
