@@ -73,7 +73,7 @@ public record JvmComparison(
                         warnings.add("cannot set the hash salt with this JDK and the directory " + workDirectory
                                 + ", so the order of Set.of may go unnoticed");
                     }
-                    execute(jvm, directory, workload.hasState(), stepTimeout).ifPresent(failures::add);
+                    execute(jvm, directory, stepTimeout).ifPresent(failures::add);
                 }
                 int earlierWarnings = warnings.size();
                 difference = compare(workload, directory, failures, warnings);
@@ -109,7 +109,7 @@ public record JvmComparison(
         return new DataInputStream(new InflaterInputStream(Files.newInputStream(observations(jvm, directory))));
     }
 
-    private static List<String> command(Jvm jvm, Path directory, boolean hasState) {
+    private static List<String> command(Jvm jvm, Path directory) {
         List<String> command = new ArrayList<>();
         command.add(Path.of(System.getProperty("java.home"), "bin", "java").toString());
         ManagementFactory.getRuntimeMXBean().getInputArguments().stream()
@@ -117,8 +117,7 @@ public record JvmComparison(
                 .forEach(command::add);
         command.addAll(List.of(
                 "-XX:+IgnoreUnrecognizedVMOptions",
-                // Only the background work on a stored state runs long enough to gain from the optimizing compiler.
-                "-XX:TieredStopAtLevel=" + (hasState ? 4 : 1),
+                "-XX:TieredStopAtLevel=1",
                 "-XX:+UnlockExperimentalVMOptions",
                 "-XX:hashCode=" + jvm.hashCodeMode(),
                 "--patch-module=java.base=" + directory.resolve(jvm.name()),
@@ -139,11 +138,11 @@ public record JvmComparison(
     }
 
     /** Returns the reason if the JVM did not end normally. */
-    private static Optional<String> execute(Jvm jvm, Path directory, boolean hasState, Duration stepTimeout)
+    private static Optional<String> execute(Jvm jvm, Path directory, Duration stepTimeout)
             throws IOException, InterruptedException {
         Path observations = Files.createFile(observations(jvm, directory));
         Path log = directory.resolve(jvm.name() + ".log");
-        ProcessBuilder builder = new ProcessBuilder(command(jvm, directory, hasState))
+        ProcessBuilder builder = new ProcessBuilder(command(jvm, directory))
                 .redirectOutput(ProcessBuilder.Redirect.DISCARD)
                 .redirectError(log.toFile());
         // These variables would bypass INHERITED_OPTIONS, and the last one would override the differences.

@@ -82,10 +82,6 @@ public final class Workload {
         setup.add(Keyword.STATE + " " + encode(state));
     }
 
-    boolean hasState() {
-        return setup.stream().anyMatch(line -> line.startsWith(Keyword.STATE + " "));
-    }
-
     public void activate(JarVersion jar, Optional<WorkLimits> limits) {
         String chosen = limits.map(it -> " " + it.steps() + " " + it.depth()).orElse("");
         addStep(Keyword.ACTIVATE_JAR, encode(jar) + chosen, "the activation of version " + jar.version(), Bytes.EMPTY);
