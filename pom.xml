@@ -60,7 +60,7 @@
   <properties>
     <!-- The version of every module and package. -->
     <revision>0.10.0-SNAPSHOT</revision>
-    <maven.compiler.release>17</maven.compiler.release>
+    <maven.compiler.release>25</maven.compiler.release>
     <!-- The profile "main-only" overrides this. -->
     <test.compile.phase>test-compile</test.compile.phase>
     <!-- A module sets these to compile shared test code with its tests. A test jar would be missing under -DskipTests. -->
@@ -81,10 +81,10 @@
     <corretto.crypto.version>2.5.0</corretto.crypto.version>
     <netty.version>4.2.22.Final</netty.version>
     <jackson.version>2.23.1</jackson.version>
-    <lmdbjava.version>0.9.3</lmdbjava.version>
+    <lmdbjava.version>0.10.0</lmdbjava.version>
     <junit.version>5.14.5</junit.version>
     <mockito.version>5.25.0</mockito.version>
-    <byte.buddy.version>1.18.17</byte.buddy.version>
+    <byte.buddy.version>1.18.18</byte.buddy.version>
     <assertj.version>3.27.7</assertj.version>
     <protobuf.version>4.37.1</protobuf.version>
     <picocli.version>4.7.7</picocli.version>
@@ -92,39 +92,38 @@
     <logback.version>1.6.10</logback.version>
     <micrometer.version>1.18.1</micrometer.version>
     <hdrhistogram.version>2.2.2</hdrhistogram.version>
-    <ratis.thirdparty.version>1.0.9</ratis.thirdparty.version>
-    <zookeeper.version>3.9.6</zookeeper.version>
+    <ratis.thirdparty.version>1.1.2</ratis.thirdparty.version>
+    <zookeeper.version>3.10.0</zookeeper.version>
     <curator.version>5.9.0</curator.version>
-    <snappy.version>1.1.10.12</snappy.version>
+    <snappy.version>1.1.10.13</snappy.version>
     <dropwizard.version>4.2.40</dropwizard.version>
     <tlatools.version>1.1.0</tlatools.version>
     <jazzer.version>0.30.0</jazzer.version>
-    <japicmp.version>0.27.0</japicmp.version>
+    <japicmp.version>1.1.0</japicmp.version>
     <asm.version>9.11.1</asm.version>
     <commons.compress.version>1.28.0</commons.compress.version>
     <commons.io.version>2.22.0</commons.io.version>
-    <surefire.version>3.6.1</surefire.version>
-    <jetbrains.annotations.version>26.0.2</jetbrains.annotations.version>
+    <surefire.version>3.7.0</surefire.version>
+    <jetbrains.annotations.version>26.1.0</jetbrains.annotations.version>
     <jspecify.version>1.0.1</jspecify.version>
     <palantir.version>2.103.0</palantir.version>
-    <nullaway.version>0.14.3</nullaway.version>
-    <!-- The last Error Prone that runs on JDK 17; the profile "jdk21" takes a newer one where it can run. -->
-    <errorprone.version>2.42.0</errorprone.version>
+    <nullaway.version>0.14.4</nullaway.version>
+    <errorprone.version>2.54.0</errorprone.version>
 
     <!--
       The profile "checks" fails on all default errors and warnings of Error Prone, on dead or misleading code, and on
       calls whose result depends on the default locale.
       These checks are disabled:
         MissingSummary, InvalidParam, EmptyBlockTag   They concern Javadoc style, not correctness.
-        StringSplitter                                It requires Guava.
+        StringSplitter, MixedMutabilityReturnType     Their remedies require Guava.
         InlineMeSuggester, DoNotCallSuggester         They would put Error Prone annotations into the public API.
         NonApiType                                    A TreeMap in a signature documents that the order matters.
         AddressSelection                              A configured host means the first address that it resolves to.
-        StatementSwitchToExpressionSwitch, PatternMatchingInstanceof, IfChainToSwitch, StringConcatToTextBlock
-                                                      They are matters of style.
+        ReferenceEquality                             It also reports types whose equals is identity, such as Thread.
+        StatementSwitchToExpressionSwitch, PatternMatchingInstanceof, IfChainToSwitch, StringConcatToTextBlock,
+        UnnamedVariable                               They are matters of style.
     -->
     <errorprone.checks>
-      -XepIgnoreUnknownCheckNames
       -XepDisableWarningsInGeneratedCode
       -XepExcludedPaths:.*/target/generated-.*
       -Xep:MissingSummary:OFF
@@ -132,13 +131,16 @@
       -Xep:InvalidParam:OFF
       -Xep:EmptyBlockTag:OFF
       -Xep:StringSplitter:OFF
+      -Xep:MixedMutabilityReturnType:OFF
       -Xep:InlineMeSuggester:OFF
       -Xep:DoNotCallSuggester:OFF
       -Xep:AddressSelection:OFF
+      -Xep:ReferenceEquality:OFF
       -Xep:StatementSwitchToExpressionSwitch:OFF
       -Xep:PatternMatchingInstanceof:OFF
       -Xep:IfChainToSwitch:OFF
       -Xep:StringConcatToTextBlock:OFF
+      -Xep:UnnamedVariable:OFF
       -Xep:DefaultLocale:WARN
       -Xep:FieldCanBeFinal:WARN
       -Xep:FieldCanBeStatic:WARN
@@ -157,12 +159,10 @@
     </nullaway.checks>
     <!-- A module can disable a check by setting this to "-Xep:Name:OFF". Give the reason in a comment. -->
     <errorprone.module.checks/>
-    <errorprone.newer/>
-    <javac.newer>-Xlint:-processing</javac.newer>
 
     <!--
-      LMDB is native, and Mockito and Jazzer attach agents to the test JVM. Newer JDKs warn about both unless
-      these flags are set. Older JDKs ignore the flags.
+      LMDB is native, and Mockito and Jazzer attach agents to the test JVM. The JDK warns about both unless
+      these flags are set.
     -->
     <test.jvm.flags>${test.jvm.compiler} ${test.jvm.locale} -XX:+UseSerialGC -Xmn128m -Dtests.long=${tests.long} -XX:+IgnoreUnrecognizedVMOptions -XX:+UseTransparentHugePages -XX:+EnableDynamicAgentLoading --enable-native-access=ALL-UNNAMED --sun-misc-unsafe-memory-access=allow -Xlog:disable -Xlog:all=error:stderr "-Djava.io.tmpdir=${project.build.directory}"</test.jvm.flags>
     <test.jvm.coverage/>
@@ -284,11 +284,11 @@
             </archive>
           </configuration>
         </plugin>
-        <plugin><groupId>org.apache.maven.plugins</groupId><artifactId>maven-deploy-plugin</artifactId><version>3.1.4</version></plugin>
+        <plugin><groupId>org.apache.maven.plugins</groupId><artifactId>maven-deploy-plugin</artifactId><version>3.2.0</version></plugin>
         <plugin>
           <groupId>com.diffplug.spotless</groupId>
           <artifactId>spotless-maven-plugin</artifactId>
-          <version>3.11.0</version>
+          <version>3.12.0</version>
           <configuration>
             <lineEndings>UNIX</lineEndings>
             <java>
@@ -308,7 +308,7 @@
       <plugin>
         <groupId>org.apache.maven.plugins</groupId>
         <artifactId>maven-enforcer-plugin</artifactId>
-        <version>3.6.2</version>
+        <version>3.8.0</version>
         <executions>
           <execution>
             <id>enforce</id>
@@ -316,12 +316,12 @@
             <configuration>
               <rules>
                 <requireJavaVersion>
-                  <version>[17,)</version>
-                  <message>pbft needs JDK 17 or newer; set JAVA_HOME to one.</message>
+                  <version>[25,)</version>
+                  <message>pbft needs JDK 25 or newer; set JAVA_HOME to one.</message>
                 </requireJavaVersion>
                 <requireMavenVersion>
-                  <version>[3.8,)</version>
-                  <message>pbft needs Maven 3.8 or newer.</message>
+                  <version>[3.10,)</version>
+                  <message>pbft needs Maven 3.10 or newer.</message>
                 </requireMavenVersion>
                 <banDuplicatePomDependencyVersions/>
                 <dependencyConvergence/>
@@ -333,7 +333,7 @@
       <plugin>
         <groupId>org.apache.maven.plugins</groupId>
         <artifactId>maven-compiler-plugin</artifactId>
-        <version>3.14.1</version>
+        <version>3.16.0</version>
         <executions>
           <execution>
             <id>default-testCompile</id>
@@ -367,7 +367,7 @@
       <plugin>
         <groupId>org.codehaus.mojo</groupId>
         <artifactId>flatten-maven-plugin</artifactId>
-        <version>1.7.3</version>
+        <version>1.10.2</version>
         <configuration>
           <flattenMode>resolveCiFriendliesOnly</flattenMode>
           <updatePomFile>true</updatePomFile>
@@ -384,7 +384,7 @@
       <plugin>
         <groupId>org.apache.maven.plugins</groupId>
         <artifactId>maven-source-plugin</artifactId>
-        <version>3.3.1</version>
+        <version>3.5.0</version>
         <executions>
           <execution>
             <id>attach-sources</id>
@@ -417,7 +417,7 @@
       <plugin>
         <groupId>org.apache.maven.plugins</groupId>
         <artifactId>maven-install-plugin</artifactId>
-        <version>3.1.4</version>
+        <version>3.2.0</version>
         <executions>
           <execution><id>default-install</id><phase>none</phase></execution>
           <execution><id>install</id><goals><goal>install</goal></goals></execution>
@@ -468,14 +468,14 @@
                     <!--
                       requires-automatic is off because some dependencies have no module descriptor.
                       missing-explicit-ctor is off because an empty constructor adds nothing.
+                      this-escape is off because it also reports harmless calls in constructors.
                     -->
-                    <arg>-Xlint:all,-processing,-serial,-requires-automatic,-requires-transitive-automatic,-missing-explicit-ctor</arg>
+                    <arg>-Xlint:all,-processing,-serial,-requires-automatic,-requires-transitive-automatic,-missing-explicit-ctor,-this-escape</arg>
                     <arg>-Xdoclint:all/protected,-missing</arg>
                     <arg>-Werror</arg>
                     <arg>-XDcompilePolicy=simple</arg>
                     <arg>--should-stop=ifError=FLOW</arg>
-                    <arg>${javac.newer}</arg>
-                    <arg>-Xplugin:ErrorProne ${errorprone.checks} ${errorprone.newer} ${nullaway.checks} ${errorprone.module.checks}</arg>
+                    <arg>-Xplugin:ErrorProne ${errorprone.checks} ${nullaway.checks} ${errorprone.module.checks}</arg>
                   </compilerArgs>
                 </configuration>
               </execution>
@@ -488,12 +488,11 @@
                   </annotationProcessorPaths>
                   <compilerArgs>
                     <!-- deprecation is off because deprecated API stays supported, so tests must use it. -->
-                    <arg>-Xlint:all,-processing,-serial,-deprecation</arg>
+                    <arg>-Xlint:all,-processing,-serial,-deprecation,-this-escape</arg>
                     <arg>-Werror</arg>
                     <arg>-XDcompilePolicy=simple</arg>
                     <arg>--should-stop=ifError=FLOW</arg>
-                    <arg>${javac.newer}</arg>
-                    <arg>-Xplugin:ErrorProne ${errorprone.checks} ${errorprone.newer} -Xep:NullAway:OFF -XepOpt:NullAway:AnnotatedPackages=io.pbft ${errorprone.module.checks}</arg>
+                    <arg>-Xplugin:ErrorProne ${errorprone.checks} -Xep:NullAway:OFF -XepOpt:NullAway:AnnotatedPackages=io.pbft ${errorprone.module.checks}</arg>
                   </compilerArgs>
                 </configuration>
               </execution>
@@ -575,17 +574,6 @@
         <fuzz.phase>none</fuzz.phase>
       </properties>
     </profile>
-    <profile>
-      <id>jdk21</id>
-      <activation><jdk>[21,)</jdk></activation>
-      <properties>
-        <errorprone.version>2.50.0</errorprone.version>
-        <!-- This version of the check also reports types whose equals is identity, such as Thread. -->
-        <errorprone.newer>-Xep:ReferenceEquality:OFF</errorprone.newer>
-        <!-- This lint also reports harmless calls in constructors. -->
-        <javac.newer>-Xlint:-this-escape</javac.newer>
-      </properties>
-    </profile>
     <!-- "mvn verify -Pcoverage" writes a report to target/site/jacoco in each module. No threshold is enforced. -->
     <profile>
       <id>coverage</id>
@@ -594,7 +582,7 @@
           <plugin>
             <groupId>org.jacoco</groupId>
             <artifactId>jacoco-maven-plugin</artifactId>
-            <version>0.8.15</version>
+            <version>0.8.16</version>
             <executions>
               <execution>
                 <id>agent</id>

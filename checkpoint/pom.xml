@@ -15,7 +15,7 @@
     <test.jvm.locale>${test.jvm.unusual}</test.jvm.locale>
     <test.jvm.compiler>${test.jvm.optimizing}</test.jvm.compiler>
     <!-- The version that this lmdbjava release was built against. -->
-    <lmdb.version>0.9.33-5</lmdb.version>
+    <lmdb.version>0.9.38-2</lmdb.version>
   </properties>
 
   <dependencies>
@@ -34,7 +34,7 @@
       <plugin>
         <groupId>org.apache.maven.plugins</groupId>
         <artifactId>maven-dependency-plugin</artifactId>
-        <version>3.9.0</version>
+        <version>3.11.0</version>
         <executions>
           <execution>
             <id>lmdb</id>

@@ -15,13 +15,8 @@ concurrency:
 
 jobs:
   verify:
-    name: JDK ${{ matrix.java }}
     runs-on: ubuntu-24.04
     timeout-minutes: 90
-    strategy:
-      fail-fast: false
-      matrix:
-        java: [17, 25]
     steps:
       - uses: actions/checkout@v5
         with:
@@ -32,16 +27,25 @@ jobs:
       - uses: actions/setup-java@v5
         with:
           distribution: temurin
-          java-version: ${{ matrix.java }}
+          java-version: 25
           cache: maven
+      - uses: actions/setup-node@v5
+        with:
+          node-version: 26
+      - uses: mamba-org/setup-micromamba@v2
+        with:
+          micromamba-binary-path: /usr/local/bin/micromamba
+          init-shell: none
       # Chromium's sandbox needs user namespaces, which Ubuntu denies to the runner's Chromium because it has no AppArmor profile.
       - name: Permit the sandbox of the browser tests
         run: sudo sysctl -w kernel.apparmor_restrict_unprivileged_userns=0
+      - name: Use the wrapper's Maven
+        run: ./mvnw -v | sed -n 's#^Maven home: \(.*\)#\1/bin#p' >> "$GITHUB_PATH"
       - run: .ci/run
       - uses: actions/upload-artifact@v6
         if: failure()
         with:
-          name: test-reports-${{ matrix.java }}
+          name: test-reports
           path: |
             **/target/surefire-reports
             **/target/failsafe-reports
@@ -65,8 +69,10 @@ jobs:
       - uses: actions/setup-java@v5
         with:
           distribution: temurin
-          java-version: 21
+          java-version: 25
           cache: maven
+      - name: Use the wrapper's Maven
+        run: ./mvnw -v | sed -n 's#^Maven home: \(.*\)#\1/bin#p' >> "$GITHUB_PATH"
       - name: Run the demo
         env:
           JAVA_DIRECTORY: ${{ matrix.java-directory }}

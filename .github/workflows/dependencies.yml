@@ -19,5 +19,5 @@ jobs:
       - uses: actions/setup-java@v5
         with:
           distribution: temurin
-          java-version: 17
+          java-version: 25
       - uses: advanced-security/maven-dependency-submission-action@v6.0.1

@@ -19,7 +19,7 @@
   <dependencyManagement>
     <dependencies>
       <dependency><groupId>io.micrometer</groupId><artifactId>micrometer-tracing-bom</artifactId><version>${micrometer.tracing.version}</version><type>pom</type><scope>import</scope></dependency>
-      <dependency><groupId>io.opentelemetry</groupId><artifactId>opentelemetry-bom</artifactId><version>1.68.0</version><type>pom</type><scope>import</scope></dependency>
+      <dependency><groupId>io.opentelemetry</groupId><artifactId>opentelemetry-bom</artifactId><version>1.69.1</version><type>pom</type><scope>import</scope></dependency>
     </dependencies>
   </dependencyManagement>
 

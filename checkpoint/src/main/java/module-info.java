@@ -3,12 +3,12 @@
 module io.pbft.checkpoint {
     requires transitive io.pbft.service;
     requires jdk.unsupported;
-    // lmdbjava declares no module name, so this name is derived from its jar file. Each pbft release specifies
-    // the lmdbjava version that it supports.
+    // lmdbjava and jffi declare no module names, so these names are derived from their jar files. Each pbft release
+    // specifies the versions that it supports.
+    requires jffi;
     requires lmdbjava;
     // jnr-ffi calls native code and does not declare its own module dependencies.
     requires org.jnrproject.ffi;
-    requires org.jnrproject.jffi;
     requires org.objectweb.asm.commons;
     requires org.objectweb.asm.util;
     requires org.slf4j;

@@ -30,14 +30,14 @@ import org.junit.jupiter.params.provider.Arguments;
 import org.junit.jupiter.params.provider.MethodSource;
 
 /**
- * Compares the launcher with plain {@code java} under a user's JVM options. It uses the JDK of the tests, and each JDK 17 or
- * 25 that is installed in the same directory.
+ * Compares the launcher with plain {@code java} under a user's JVM options. It uses the JDK of the tests, and each JDK 25
+ * that is installed in the same directory.
  */
 @Tag("slow")
 class LauncherOptionsTest {
     private static final List<String> VARIABLES =
             List.of("JAVA_TOOL_OPTIONS", "JDK_JAVA_OPTIONS", "PBFT_JAVA_OPTS", "_JAVA_OPTIONS");
-    private static final Pattern TESTED_VERSION = Pattern.compile("JAVA_VERSION=\"(17|25)[.\"]");
+    private static final Pattern TESTED_VERSION = Pattern.compile("JAVA_VERSION=\"25[.\"]");
 
     private enum Outcome {
         STARTS,

@@ -56,11 +56,11 @@ class LauncherTest {
         copyArgumentFiles(Files.createDirectories(root.resolve(ARGUMENT_FILES)));
         Files.writeString(sources.resolve("Main.java"), "class Main {}");
         Files.writeString(root.resolve("pom.xml"), "<project/>");
-        java("17.0.1");
+        java("25.0.1");
         script(tools.resolve("mvn"), """
             #!/bin/sh
             case $1 in
-                -v) echo "Apache Maven 3.9.9"; exit ;;
+                -v) echo "Apache Maven 3.10.3"; exit ;;
             esac
             echo "$@" >> builds
             echo "[INFO] Building pbft-crypto 1.0                  [2/9]"
@@ -366,10 +366,10 @@ class LauncherTest {
 
     @Test
     void rejectsAnOldJava() throws Exception {
-        java("11.0.2");
+        java("21.0.2");
         Run run = run(root.resolve("pbft"));
         assertThat(run.exit()).isEqualTo(2);
-        assertThat(run.err()).startsWith("pbft: Java 17 or newer is needed").contains("11.0.2");
+        assertThat(run.err()).startsWith("pbft: Java 25 or newer is needed").contains("21.0.2");
         java("1.8.0_292");
         assertThat(run(root.resolve("pbft")).exit()).isEqualTo(2);
     }
@@ -392,17 +392,17 @@ class LauncherTest {
 
     @Test
     void rejectsAnOldMaven() throws Exception {
-        script(tools.resolve("mvn"), "#!/bin/sh\necho Apache Maven 3.6.3\n");
+        script(tools.resolve("mvn"), "#!/bin/sh\necho Apache Maven 3.9.11\n");
         Run run = run(root.resolve("pbft"));
         assertThat(run.exit()).isEqualTo(2);
-        assertThat(run.err()).contains("Maven 3.8 or newer").contains("3.6.3");
+        assertThat(run.err()).contains("Maven 3.10 or newer").contains("3.9.11");
     }
 
     @Test
     void failedBuildDoesNotRunTheCommand() throws Exception {
         script(
                 tools.resolve("mvn"),
-                "#!/bin/sh\n[ \"$1\" = -v ] && echo Apache Maven 3.9.9 && exit\necho [ERROR] x\nexit 1\n");
+                "#!/bin/sh\n[ \"$1\" = -v ] && echo Apache Maven 3.10.3 && exit\necho [ERROR] x\nexit 1\n");
         Run run = run(root.resolve("pbft"));
         assertThat(run.exit()).isEqualTo(2);
         assertThat(run.out()).isEmpty();

@@ -180,7 +180,8 @@ final class FeatureGenerator {
 
     /** Erases a journal. With a small window and lost proofs of checkpoints, the state then stays above the window. */
     private void addJournalLoss(SimOptions.Builder options) {
-        long at = Math.max(randomTime(options), randomTime(options));
+        long first = randomTime(options);
+        long at = Math.max(first, randomTime(options));
         options.addFault(NodeFault.Kind.LOSE_JOURNAL, oneOf(correctReplicas(options)), at);
         if (chance(70)) {
             options.parameters = ParameterFields.withOverrides(

@@ -89,7 +89,7 @@ final class StateScrubber {
                 resumeKey = next.orElse(Bytes.EMPTY);
                 stageIndex += next.isEmpty() ? 1 : 0;
             }
-            if (stageIndex > TABLES.size() && (!hasOversizedValue || LmdbFileCheck.checkPages(file, txn.getId()))) {
+            if (stageIndex > TABLES.size() && (!hasOversizedValue || LmdbFileCheck.checkPages(file, txn.id()))) {
                 stageIndex = 0;
                 hasOversizedValue = false;
                 passComplete = true;
@@ -106,7 +106,7 @@ final class StateScrubber {
             throws IOException, LmdbFileCheck.CorruptionException {
         String table = TABLES.get(stageIndex);
         LmdbFileCheck.PartialResult seen =
-                LmdbFileCheck.checkPartially(file, txn.getId(), table, resumeKey, PAGES_PER_STEP, records);
+                LmdbFileCheck.checkPartially(file, txn.id(), table, resumeKey, PAGES_PER_STEP, records);
         hasOversizedValue |= seen.hasOversizedValue();
         return seen.resumeKey()
                 .filter(key ->

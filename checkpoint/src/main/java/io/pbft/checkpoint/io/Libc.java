@@ -25,17 +25,12 @@ public final class Libc {
     /** The result of every call if the binding cannot be loaded. It is no negated error number. */
     static final int UNAVAILABLE = Integer.MIN_VALUE;
 
-    /** From this Java version on, the JVM warns about jffi's use of Unsafe unless that use is disabled. */
-    private static final int UNSAFE_WARNING_JDK = 24;
-
     private Libc() {}
 
     /** Must precede the first use of the binding in this process. */
     public static void configureBinding() {
-        String plainAccess = "jffi.unsafe.disabled";
-        if (Runtime.version().feature() >= UNSAFE_WARNING_JDK && System.getProperty(plainAccess) == null) {
-            System.setProperty(plainAccess, "true");
-        }
+        // The JVM warns about jffi's use of Unsafe.
+        System.getProperties().putIfAbsent("jffi.unsafe.disabled", "true");
     }
 
     /** Returns whether the owner of a file is known to differ from the user of this process. */

@@ -6,6 +6,7 @@ import java.util.Comparator;
 import jnr.ffi.Pointer;
 import org.jspecify.annotations.Nullable;
 import org.lmdbjava.BufferProxy;
+import org.lmdbjava.DbiFlagSet;
 
 /**
  * Exposes LMDB's memory as {@link ByteBuffer}s on any JVM. The proxies of lmdbjava access private fields of {@code
@@ -54,13 +55,18 @@ public final class LmdbBufferProxy extends BufferProxy<ByteBuffer> {
     }
 
     @Override
-    protected Comparator<ByteBuffer> getSignedComparator() {
-        return Comparator.naturalOrder();
+    protected boolean containsPrefix(ByteBuffer buffer, ByteBuffer prefix) {
+        throw new UnsupportedOperationException("use a cursor instead of a range");
+    }
+
+    @Override
+    protected ByteBuffer prefixSuccessor(ByteBuffer prefix) {
+        throw new UnsupportedOperationException("use a cursor instead of a range");
     }
 
     /** Returns LMDB's own key order. */
     @Override
-    protected Comparator<ByteBuffer> getUnsignedComparator() {
+    public Comparator<ByteBuffer> getComparator(DbiFlagSet flags) {
         return (left, right) -> {
             int at = left.mismatch(right);
             boolean bothHaveMore = at >= 0 && at < Math.min(left.remaining(), right.remaining());

@@ -112,10 +112,12 @@ public final class LmdbEnvironment implements AutoCloseable {
             Path dir, String label, DirectoryLock lock, long mapBytes, int databases) throws IOException {
         CopyOnWrite.disable(dir);
         resetLockFile(dir.resolve(LOCK_FILE));
-        Env<ByteBuffer> env = Env.create(new LmdbBufferProxy())
-                .setMapSize(mapBytes)
-                .setMaxDbs(databases)
-                .open(dir.toFile(), OWNER_ONLY, EnvFlags.MDB_NOTLS);
+        Env<ByteBuffer> env = Env.builder(new LmdbBufferProxy())
+                .mapSize(mapBytes)
+                .maxDbs(databases)
+                .filePermissions(OWNER_ONLY)
+                .flags(EnvFlags.MDB_NOTLS)
+                .open(dir);
         return new LmdbEnvironment(dir, label, lock, env);
     }
 
@@ -181,10 +183,11 @@ public final class LmdbEnvironment implements AutoCloseable {
             Path dir, String label, @Nullable DirectoryLock lock, int databases, EnvFlags locking) {
         LmdbLibrary.requireLoaded(label + " " + dir.toAbsolutePath());
         try {
-            Env<ByteBuffer> env = Env.create(new LmdbBufferProxy())
-                    .setMapSize(Files.size(dir.resolve(DATA_FILE)) + READER_HEADROOM_BYTES)
-                    .setMaxDbs(databases)
-                    .open(dir.toFile(), locking, EnvFlags.MDB_RDONLY_ENV);
+            Env<ByteBuffer> env = Env.builder(new LmdbBufferProxy())
+                    .mapSize(Files.size(dir.resolve(DATA_FILE)) + READER_HEADROOM_BYTES)
+                    .maxDbs(databases)
+                    .flags(locking, EnvFlags.MDB_RDONLY_ENV)
+                    .open(dir);
             return new LmdbEnvironment(dir, label, lock, env);
         } catch (LmdbException | IOException e) {
             throw failure("cannot be opened", label, dir, e);
@@ -245,7 +248,7 @@ public final class LmdbEnvironment implements AutoCloseable {
 
     public Dbi<ByteBuffer> database(String name) {
         try {
-            return env.openDbi(name, DbiFlags.MDB_CREATE);
+            return env.dbiBuilder().name(name).defaultComparator().flags(DbiFlags.MDB_CREATE).open();
         } catch (LmdbException e) {
             throw failure("cannot be opened", displayName, directory, e);
         }
@@ -254,7 +257,7 @@ public final class LmdbEnvironment implements AutoCloseable {
     /** Opens a database without creating it, and returns null if there is none. */
     public @Nullable Dbi<ByteBuffer> existingDatabase(String name) {
         try {
-            return env.openDbi(name, new DbiFlags[0]);
+            return env.dbiBuilder().name(name).defaultComparator().open();
         } catch (Dbi.KeyNotFoundException e) {
             return null;
         } catch (LmdbException e) {
@@ -448,7 +451,7 @@ public final class LmdbEnvironment implements AutoCloseable {
      * offset. Corruption can therefore look like a limit on the file's size, and only a check of the pages tells them apart.
      */
     private StorageFailure writeFailure(LmdbException cause) {
-        if (cause instanceof LmdbNativeException error && INVALID_PAGE_ERRORS.contains(error.getResultCode())) {
+        if (cause instanceof LmdbNativeException error && INVALID_PAGE_ERRORS.contains(error.resultCode())) {
             try (IntegrityCheckReader file = IntegrityCheckReader.openUncached(dataFile())) {
                 LmdbFileCheck.checkPages(file, LmdbFileCheck.lastTransactionId(file));
             } catch (LmdbFileCheck.CorruptionException e) {
@@ -464,7 +467,7 @@ public final class LmdbEnvironment implements AutoCloseable {
     }
 
     private static StorageFailure failure(String problem, String label, Path dir, Exception cause) {
-        int errno = cause instanceof LmdbNativeException error ? error.getResultCode() : 0;
+        int errno = cause instanceof LmdbNativeException error ? error.resultCode() : 0;
         String subject = label + " " + dir.toAbsolutePath() + " " + problem;
         if (errno == EAGAIN) {
             return new StorageFailure(

@@ -103,7 +103,8 @@ class PromisesTest {
 
         /** Advances a random correct replica. The choice is biased, so that some replicas lag. */
         private void progress() {
-            int replica = f + Math.min(random.nextInt(executed.length - f), random.nextInt(executed.length - f));
+            int first = random.nextInt(executed.length - f);
+            int replica = f + Math.min(first, random.nextInt(executed.length - f));
             switch (random.nextInt(3)) {
                 case 0 -> proposed++;
                 case 1 -> commitSent[replica] = Math.min(proposed, commitSent[replica] + 1);

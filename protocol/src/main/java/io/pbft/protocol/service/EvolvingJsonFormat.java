@@ -84,7 +84,7 @@ final class EvolvingJsonFormat<T> implements Format<T> {
                         : currentNode().floatValue();
             }
 
-            /** Jackson buffers this value if it precedes the field "type". */
+            // Jackson buffers this value if it precedes the field "type".
             @Override
             public Object getNumberValueDeferred() throws IOException {
                 return currentNode().isDouble() ? currentNode().asText() : getNumberValue();

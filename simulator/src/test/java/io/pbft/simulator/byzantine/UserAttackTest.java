@@ -34,6 +34,7 @@ import org.junit.jupiter.params.provider.ValueSource;
 @Tag("slow")
 class UserAttackTest {
     /** The body of {@code onSend} is line 7, and the other members are line 9. */
+    @SuppressWarnings("InlineFormatString") // The tests refer to its line numbers.
     private static final String TEMPLATE = """
             import io.pbft.crypto.*; import io.pbft.protocol.NodeId; import java.time.*; import java.util.*;
             import io.pbft.simulator.adversary.*; import io.pbft.simulator.adversary.Message.Type;

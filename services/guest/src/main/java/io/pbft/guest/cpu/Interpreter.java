@@ -47,7 +47,7 @@ final class Interpreter extends CodeRegion {
     }
 
     private Instruction decode(int bits) {
-        int slot = (bits * 0x9e37_79b1) >>> -DECODE_CACHE_BITS;
+        int slot = (bits * 0x9e37_79b1) >>> (Integer.SIZE - DECODE_CACHE_BITS);
         Instruction instruction = decodeCache[slot];
         if (instruction == null || instruction.bits() != bits) {
             instruction = Decoder.decode(bits);
