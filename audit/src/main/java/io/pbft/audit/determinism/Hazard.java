@@ -40,6 +40,7 @@ enum Hazard {
             "java/util/concurrent/(Executors|ForkJoinPool|\\w*ThreadPoolExecutor)\\.",
             "java/util/concurrent/CompletableFuture\\.\\w+Async\\(",
             "java/util/.*\\.parallel(Stream)?\\(",
+            "java/util/stream/Gatherers\\.mapConcurrent\\(",
             "kotlin/concurrent/ThreadsKt\\.",
             "kotlinx/coroutines/(BuildersKt|Dispatchers)\\."),
     IO(
@@ -49,6 +50,7 @@ enum Hazard {
             "java/nio/file/Files\\.",
             "java/nio/channels/\\w+\\.open\\(",
             "java/net/(\\w*Socket\\.<init>|URL\\.open|InetAddress\\.get(All)?(ByName|LocalHost)|http/HttpClient\\.)",
+            "java/lang/(IO\\.readln|foreign/(Linker|SymbolLookup)\\.)",
             "java/sql/DriverManager\\.",
             "java/lang/System\\.(getenv|getPropert|load|in:)",
             "java/lang/(Boolean|Integer|Long)\\.get\\1\\(",
@@ -85,7 +87,7 @@ enum Hazard {
     ORDER(
             "has an order that can differ between JVMs. Do not iterate over the result, or sort it",
             "java/lang/Class\\.get(Declared)?(Methods|Constructors)\\(",
-            "java/util/(Hashtable|(Identity|Weak)HashMap|concurrent/ConcurrentHashMap)\\.(<init>|newKeySet)",
+            "java/util/(Hashtable|(Identity|Weak)HashMap|concurrent/ConcurrentHashMap)\\.(<init>|new)",
             "java/util/stream/Collectors\\.\\w+Concurrent",
             "com/google/common/collect/((Maps|Sets)\\.newHash|Hash(Multimap|Multiset)\\.create)",
             "com/google/common/collect/ArrayListMultimap\\.create",

@@ -25,7 +25,7 @@ final class LoadingScan {
                         first(
                                 jar,
                                 name -> name.matches("META-INF/versions/(1[89]|[2-9]\\d)/.*\\.class"),
-                                "replicas run the classes for Java 17 on every JDK, so test the jar on Java 17"),
+                                "replicas run the classes for Java 17 on every JDK, so test the jar with pbft sim"),
                         first(
                                 jar,
                                 name -> name.matches(".*\\.(so|dll|dylib|jnilib)"),
