@@ -25,11 +25,13 @@ import java.util.Optional;
 import java.util.Set;
 import java.util.SortedMap;
 import java.util.TreeMap;
+import java.util.function.Function;
 import java.util.jar.JarFile;
 import java.util.regex.Pattern;
 import java.util.stream.Stream;
 import java.util.zip.ZipEntry;
 import java.util.zip.ZipFile;
+import org.jspecify.annotations.Nullable;
 import org.objectweb.asm.ClassReader;
 import org.objectweb.asm.tree.analysis.AnalyzerException;
 
@@ -88,7 +90,7 @@ public final class JarScan {
                 byClass.put(
                         "~",
                         pending.stream()
-                                .flatMap(provider -> budgetWarning(jar, provider).stream())
+                                .flatMap(provider -> budgetWarning(jar, provider, level).stream())
                                 .toList());
             }
             JarEnvironment environment = new JarEnvironment(
@@ -128,16 +130,17 @@ public final class JarScan {
         return shown;
     }
 
-    private static Optional<String> budgetWarning(JarFile jar, String provider) {
-        AgreedCode code = new AgreedCode(provider, name -> {
+    private static Optional<String> budgetWarning(JarFile jar, String provider, int level) {
+        Function<String, byte @Nullable []> classFiles = name -> {
             try {
                 byte[] bytes = read(jar, name.replace('.', '/') + ".class");
                 return bytes.length == 0 || HostedJar.isSupplied(name) ? null : bytes;
             } catch (IOException e) {
                 throw new UncheckedIOException(e);
             }
-        });
-        return code.obstacle()
+        };
+        return new AgreedCode(provider, classFiles, level)
+                .obstacle()
                 .map(reason -> "the batch budget cannot count this jar's computation, because " + reason
                         + ". If a client can make it compute for long, that client can delay all others."
                         + " See docs/reference/batch-budget.md#counted-code");

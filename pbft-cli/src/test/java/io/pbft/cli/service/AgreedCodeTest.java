@@ -9,9 +9,9 @@ import io.pbft.protocol.membership.JarRules;
 import io.pbft.protocol.service.WorkLimits;
 import io.pbft.replica.Operation;
 import io.pbft.replica.StateMachine;
+import io.pbft.replica.host.HostedJar;
 import io.pbft.replica.host.JarMachine;
 import io.pbft.replica.host.limits.WorkBudget;
-import io.pbft.replica.service.PinnedJar;
 import io.pbft.replica.service.ServiceProvider;
 import java.io.IOException;
 import java.nio.file.FileSystem;
@@ -55,15 +55,28 @@ class AgreedCodeTest {
         }\
         """;
 
+    private static final String SHAPES = """
+        sealed interface Shape {}
+        record Dot() implements Shape {}
+        record Line(Side side, long length) implements Shape {}
+        enum Mark implements Shape { CROSS }
+        static Shape shape() { return new Line(Side.BUY, 2); }
+        """;
+
     @TempDir
     Path directory;
 
+    /** Builds a jar as the starter of release 0.9.0 did. */
     private Path build(String members, String body) throws IOException {
+        return build(17, members, body);
+    }
+
+    private Path build(int release, String members, String body) throws IOException {
         Path source = Files.writeString(
                 directory.resolve("Sums.java"),
                 SOURCE.replace("MEMBERS", members).replace("BODY", body));
         assertThat(ToolProvider.getSystemJavaCompiler()
-                        .run(null, null, null, "--release=17", "-proc:none", source.toString()))
+                        .run(null, null, null, "--release=" + release, "-proc:none", source.toString()))
                 .isZero();
         Path jar = directory.resolve("sums.jar");
         try (Stream<Path> files = Files.list(directory);
@@ -81,8 +94,8 @@ class AgreedCodeTest {
     }
 
     private static int callsPerTurn(Path jar, int level) throws IOException {
-        StateMachine machine =
-                new JarMachine(PinnedJar.read(jar).newProvider().create(), JarRules.atLevel(level, WorkLimits.DEFAULT));
+        StateMachine machine = new JarMachine(
+                HostedJar.load(jar).newProvider(level).create(), JarRules.atLevel(level, WorkLimits.DEFAULT));
         WorkBudget budget = new WorkBudget(() -> 1, Long.MAX_VALUE);
         int calls = 0;
         while (calls < ALL_CALLS && budget.tryBegin(0)) {
@@ -111,6 +124,45 @@ class AgreedCodeTest {
         assertThat(JarScan.warnings(jar)).isEmpty();
         assertThat(callsPerTurn(jar, 5)).isEqualTo(8);
         assertThat(callsPerTurn(jar, 4)).isEqualTo(ALL_CALLS);
+    }
+
+    @ParameterizedTest
+    @CsvSource(delimiter = '|', textBlock = """
+        5 | '' | switch (shape()) { case Line l when l.length() > 1 -> work(0); case Line _, Dot _, Mark _ -> {} }
+        5 | '' | switch (shape()) { case Mark.CROSS -> {} case null, default -> work(0); }
+        5 | '' | switch (Side.BUY) { case SELL -> {} case Side _ -> work(0); }
+        5 | '' | work(NAMES.reversed().getFirst() + Math.clamp(7L, 0, 5) + LinkedHashMap.newLinkedHashMap(2))
+        7 | '' | if (shape() instanceof Line(Side _, long length) && length > 1) work(0)
+        7 | '' | switch (shape()) { case Line(var side, _) -> work(side); case Dot(), Mark _ -> {} }
+        7 | '' | work(new LinkedHashSet<>(NAMES).reversed().getFirst())
+        7 | '' | work(new LinkedHashMap<>().reversed().sequencedValues().isEmpty())
+        7 | '' | NAMES.stream().gather(Gatherers.windowFixed(2)).forEach(Sums::work)
+        7 | '' | work(NAMES.stream().gather(Gatherers.scan(() -> "", String::concat)).toList())
+        7 | void main() { IO.println(1); } | work(0)
+        """)
+    void java25CodeIsCountedFromItsLevel(int firstLevel, String members, String body) throws IOException {
+        Path jar = build(25, SHAPES + members, body);
+        assertThat(JarScan.warnings(jar)).isEmpty();
+        assertThat(callsPerTurn(jar, 7)).isEqualTo(8);
+        assertThat(JarScan.warnings(jar, 6)).hasSize(firstLevel == 7 ? 1 : 0);
+        assertThat(callsPerTurn(jar, 6)).isEqualTo(firstLevel == 7 ? ALL_CALLS : 8);
+    }
+
+    @ParameterizedTest
+    @CsvSource(delimiter = '|', textBlock = """
+        HashMap.newHashMap(2) | uses java.util.HashMap.newHashMap
+        Thread.ofVirtual() | uses java.lang.Thread.ofVirtual
+        Gatherers.mapConcurrent(2, name -> name) | uses java.util.stream.Gatherers.mapConcurrent
+        Gatherer.of((state, name, next) -> next.push(name)) | uses java.util.stream.Gatherer
+        NAMES.stream().gather(Gatherers.windowSliding(2)).findFirst() | may stop early
+        new LinkedHashSet<>(NAMES).reversed().parallelStream() | parallelStream
+        Throwable failure = new Error(); failure.toString().chars() | uses java.lang.Throwable.toString
+        """)
+    void java25CodeWhoseStepsMayVaryIsNotCounted(String body, String reason) throws IOException {
+        Path jar = build(25, "", body + "; work(0)");
+        assertThat(JarScan.warnings(jar))
+                .anySatisfy(warning -> assertThat(warning).contains("cannot count", reason));
+        assertThat(callsPerTurn(jar, 7)).isEqualTo(ALL_CALLS);
     }
 
     @ParameterizedTest

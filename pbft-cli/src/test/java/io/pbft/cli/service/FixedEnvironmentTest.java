@@ -95,6 +95,9 @@ class FixedEnvironmentTest {
             String.format("%s%%t %tR %<d %2$-3TH|%tH", "$", 60_000L, new Date(0)) => $%t 00:01 60000 00 |00
             new Formatter().format((Locale) null, "%tH %tH %tH", 0L, java.time.LocalTime.NOON, null) => 00 12 null
             String.format("%tH %tH", 0L) => java.util.MissingFormatArgumentException
+            Stream.of(HashSet.newHashSet(2)).peek(s -> s.addAll(List.of(2, 1))).toList() => [[2, 1]]
+            Optional.of(2).map(HashMap::newHashMap).get().getClass().getSimpleName() => LinkedHashMap
+            switch ((Object) new Tags(Set.of(2, 1))) { case Tags(var ids) -> ids; default -> 0; } => [2, 1]
             ownLineEnding() => ;
             DECODED_AT_START => Tags[ids=[2, 1]]
             new ArrayList<>(new HashSet<>(IntStream.range(0, 999).boxed().toList())).size() => 999

@@ -28,7 +28,7 @@ final class ClassPathLoader extends ClassLoader {
                 throw new IllegalStateException("A replica would refuse this jar, because " + reason);
             });
         }
-        agreedCode = new AgreedCode(provider.getName(), own);
+        agreedCode = new AgreedCode(provider.getName(), own, level);
         environment = new JarEnvironment(provider.getName(), level);
         clearAssertionStatus();
     }

@@ -91,7 +91,8 @@ final class JarClassLoader extends ClassLoader {
                 provider,
                 name -> JarBehavior.BUDGETED_STEPS.appliesAt(level) && isInJar(name)
                         ? this.entries.get(entryName(name))
-                        : null);
+                        : null,
+                level);
         // Otherwise a replica that runs with -ea would compute different results.
         clearAssertionStatus();
     }

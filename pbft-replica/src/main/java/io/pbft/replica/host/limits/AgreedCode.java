@@ -1,5 +1,6 @@
 package io.pbft.replica.host.limits;
 
+import io.pbft.protocol.service.rules.JarBehavior;
 import io.pbft.replica.host.bytecode.ClassRewriter;
 import java.util.ArrayDeque;
 import java.util.Deque;
@@ -64,13 +65,16 @@ public final class AgreedCode {
                     + "|java/util/random/RandomGenerator\\.next"
                     + "|io/pbft/protocol/service/Format\\.(exactJson|encode|decode)\\("
                     + "|org/slf4j/Logger(Factory)?\\.(getLogger|trace|debug|info|warn|error)\\(");
+    private static final String GATHERERS = "java/util/stream/Gatherers\\.(fold|scan|windowFixed|windowSliding)\\(";
+    private static final Pattern ALLOWED_JAVA_25 =
+            Pattern.compile("java/util/Sequenced(Collection|Set|Map)\\.|" + GATHERERS);
     private static final Pattern VARIES =
             Pattern.compile("(?!java/lang/String\\.)[^.]*\\.(hash|deepHash|parallel|unordered)"
                     + "|java/time/[^.]*\\.(now|system|tick)|java/lang/\\w*Math\\.random|java/util/UUID\\.random"
                     + "|java/util/Collections\\.shuffle|java/lang/\\w+\\.get(StackTrace|Boolean|Integer|Long)\\("
                     + "|java/util/(Set|Map)\\.(of|copyOf)(?!\\(\\))|(io/pbft|java/time)/.*\\)Ljava/util/(Set|Map);"
                     + "|java/util/stream/Collectors\\.(to\\w*(Set|Map)|groupingBy)(?!.*Supplier)");
-    private static final Pattern FLATTENS = Pattern.compile("java/util/stream/\\w+\\.(flatMap|mapMulti)");
+    private static final Pattern FLATTENS = Pattern.compile("java/util/stream/\\w+\\.(flatMap|mapMulti)|" + GATHERERS);
     private static final Pattern STOPS_EARLY =
             Pattern.compile("java/util/stream/\\w+\\.(find|\\w+Match|limit|takeWhile|iterator|spliterator)");
     private static final Pattern TAKES_SORT_KEY = Pattern.compile("java/util/Comparator\\.\\w+\\(Ljava/util/function/");
@@ -94,6 +98,8 @@ public final class AgreedCode {
     private final Deque<ClassNode> pendingRetained = new ArrayDeque<>();
     private final Set<String> comparators = new TreeSet<>();
 
+    private final boolean acceptsJava25;
+
     private boolean flattens;
     private boolean stopsEarly;
     private @Nullable String obstacle;
@@ -102,8 +108,10 @@ public final class AgreedCode {
      * Examines the classes that a provider refers to, directly or indirectly.
      *
      * @param classFiles returns the class with a binary name, or null unless it is loaded from the jar
+     * @param level the feature level of the jar's activation
      */
-    public AgreedCode(String provider, Function<String, byte @Nullable []> classFiles) {
+    public AgreedCode(String provider, Function<String, byte @Nullable []> classFiles, int level) {
+        acceptsJava25 = JarBehavior.BUDGETED_JAVA_25.appliesAt(level);
         try {
             read(provider, classFiles);
             classes.values().forEach(this::check);
@@ -178,15 +186,32 @@ public final class AgreedCode {
             boolean isSetup = method.name.equals("<clinit>")
                     || (method.name.equals("<init>") && retained.contains(type.name))
                     || method.desc.matches(".*\\)L(java/util/function|io/pbft/replica)/.*");
-            if (obstacle == null
-                    && !UNCHECKED.matcher(method.name + method.desc).lookingAt()) {
+            if (obstacle == null && !isUnchecked(method.name + method.desc)) {
                 method.instructions.forEach(node -> check(node, type.name + "." + method.name, isSetup));
             }
         }
     }
 
+    private boolean isUnchecked(String method) {
+        return UNCHECKED.matcher(method).lookingAt() || (acceptsJava25 && method.equals("main()V"));
+    }
+
+    private boolean isListed(String member) {
+        return ALLOWED.matcher(member).lookingAt()
+                || (acceptsJava25 && ALLOWED_JAVA_25.matcher(member).lookingAt());
+    }
+
+    /** Recognizes the call with which a record pattern quotes the failure of an accessor in a {@link MatchException}. */
+    private boolean quotesFailedAccessor(MethodInsnNode call) {
+        return acceptsJava25
+                && (call.owner + "." + call.name).equals("java/lang/Throwable.toString")
+                && call.getNext().getOpcode() == Opcodes.ALOAD
+                && call.getNext().getNext() instanceof MethodInsnNode next
+                && (next.owner + "." + next.name).equals("java/lang/MatchException.<init>");
+    }
+
     private void check(AbstractInsnNode node, String location, boolean isSetup) {
-        if (node instanceof MethodInsnNode call) {
+        if (node instanceof MethodInsnNode call && !quotesFailedAccessor(call)) {
             checkCall(call.owner, call.name + call.desc, location);
             require(
                     !READS_MESSAGE.matcher(call.owner + "." + call.name).matches() || onlyQuotes(node.getNext()),
@@ -222,15 +247,15 @@ public final class AgreedCode {
     private void checkCall(String owner, String method, String location) {
         String member = owner + "." + method;
         boolean isAllowed = classes.containsKey(owner)
-                ? !UNCHECKED.matcher(method).lookingAt()
-                : ALLOWED.matcher(member).lookingAt() && !VARIES.matcher(member).lookingAt();
+                ? !isUnchecked(method)
+                : isListed(member) && !VARIES.matcher(member).lookingAt();
         require(
                 isAllowed,
                 location,
                 " uses " + member.substring(0, member.indexOf('(')).replace(".<init>", ""));
         flattens |= FLATTENS.matcher(member).lookingAt();
         stopsEarly |= STOPS_EARLY.matcher(member).lookingAt();
-        require(!flattens || !stopsEarly, location, " may stop early in a stream with flatMap");
+        require(!flattens || !stopsEarly, location, " may stop early in a stream with flatMap or a gatherer");
     }
 
     private void excludeComparator(AbstractInsnNode node, String location) {

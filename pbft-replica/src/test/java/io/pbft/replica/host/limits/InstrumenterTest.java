@@ -28,7 +28,7 @@ class InstrumenterTest {
 
         Class<?> define(byte[] classFile) {
             byte[] code = Instrumenter.instrument(
-                    classFile, this, "Generated"::equals, new AgreedCode("Generated", name -> null), 5);
+                    classFile, this, "Generated"::equals, new AgreedCode("Generated", name -> null, 5), 5);
             return defineClass("Generated", code, 0, code.length);
         }
     }
@@ -97,7 +97,7 @@ class InstrumenterTest {
         byte[] future = generate(Opcodes.V17, loop(1, 1));
         future[7] = 120;
         byte[] result = Instrumenter.instrument(
-                future, new Loader(), name -> false, new AgreedCode("Generated", name -> null), 5);
+                future, new Loader(), name -> false, new AgreedCode("Generated", name -> null, 5), 5);
         assertThat(result).hasSizeGreaterThan(future.length);
         assertThat(result[7]).isEqualTo(future[7]);
     }

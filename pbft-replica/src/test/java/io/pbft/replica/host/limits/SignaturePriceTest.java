@@ -60,7 +60,7 @@ class SignaturePriceTest {
         BooleanSupplier create(String name, int level) throws Exception {
             try (InputStream in = getResourceAsStream(name.replace('.', '/') + ".class")) {
                 byte[] code = Instrumenter.instrument(
-                        in.readAllBytes(), this, name::equals, new AgreedCode(name, any -> null), level);
+                        in.readAllBytes(), this, name::equals, new AgreedCode(name, any -> null, level), level);
                 return (BooleanSupplier)
                         defineClass(name, code, 0, code.length).getConstructor().newInstance();
             }

@@ -15,6 +15,9 @@ public enum JarBehavior {
     /** The steps that are equal on every replica count against the batch budget. */
     BUDGETED_STEPS(5),
 
+    /** The batch budget also counts a jar that uses record patterns, sequenced collections or the JDK's gatherers. */
+    BUDGETED_JAVA_25(7),
+
     /** A failed result omits the messages of the JDK and Jackson. */
     OMITS_FOREIGN_MESSAGES(5),
 
