@@ -169,7 +169,7 @@
     <profile>
       <id>long</id>
       <properties>
-        <kotlin.version>2.1.0</kotlin.version>
+        <kotlin.version>2.5.0</kotlin.version>
       </properties>
       <build>
         <plugins>
@@ -189,14 +189,13 @@
                   <artifactItems>
                     <item><groupId>org.jetbrains.kotlin</groupId><artifactId>kotlin-compiler-embeddable</artifactId><version>${kotlin.version}</version></item>
                     <item><groupId>org.jetbrains.kotlin</groupId><artifactId>kotlin-daemon-embeddable</artifactId><version>${kotlin.version}</version></item>
-                    <item><groupId>org.jetbrains.kotlin</groupId><artifactId>kotlin-script-runtime</artifactId><version>${kotlin.version}</version></item>
+                    <item><groupId>org.jetbrains.kotlin</groupId><artifactId>kotlin-build-tools-api</artifactId><version>${kotlin.version}</version></item>
                     <item><groupId>org.jetbrains.kotlin</groupId><artifactId>kotlin-stdlib</artifactId><version>${kotlin.version}</version></item>
                     <item><groupId>org.jetbrains.kotlin</groupId><artifactId>kotlin-reflect</artifactId><version>1.6.10</version></item>
-                    <item><groupId>org.jetbrains.kotlinx</groupId><artifactId>kotlinx-coroutines-core-jvm</artifactId><version>1.6.4</version></item>
-                    <item><groupId>org.jetbrains.intellij.deps</groupId><artifactId>trove4j</artifactId><version>1.0.20200330</version></item>
+                    <item><groupId>org.jetbrains.kotlinx</groupId><artifactId>kotlinx-coroutines-core-jvm</artifactId><version>1.8.0</version></item>
                     <item><groupId>org.jetbrains</groupId><artifactId>annotations</artifactId><version>13.0</version></item>
-                    <item><groupId>com.google.guava</groupId><artifactId>guava</artifactId><version>33.5.0-jre</version></item>
-                    <item><groupId>org.apache.commons</groupId><artifactId>commons-lang3</artifactId><version>3.20.0</version></item>
+                    <item><groupId>com.google.guava</groupId><artifactId>guava</artifactId><version>33.8.0-jre</version></item>
+                    <item><groupId>org.apache.commons</groupId><artifactId>commons-lang3</artifactId><version>3.22.0</version></item>
                     <item><groupId>org.bouncycastle</groupId><artifactId>bcprov-jdk18on</artifactId><version>${bouncycastle.version}</version></item>
                   </artifactItems>
                 </configuration>

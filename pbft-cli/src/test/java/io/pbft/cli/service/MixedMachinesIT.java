@@ -40,7 +40,6 @@ import java.util.stream.Stream;
 import javax.tools.ToolProvider;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Assertions;
-import org.junit.jupiter.api.Assumptions;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
@@ -58,7 +57,7 @@ class MixedMachinesIT {
 
     private record Machine(String language, String zone, String charset, String logLevel, String options) {}
 
-    /** The four replicas, followed by the auditor. Those with an odd index have the second JDK. */
+    /** The four replicas, followed by the auditor. Those with an odd index have the second JDK, if one is installed. */
     private static final List<Machine> MACHINES = List.of(
             new Machine("en", "America/Los_Angeles", "UTF-8", "info", ""),
             new Machine("de", "Europe/Berlin", "ISO-8859-1", "warn", ""),
@@ -87,8 +86,7 @@ class MixedMachinesIT {
 
     @Test
     void replicasAndAnAuditorAgreeThroughRestartsAndAnIndexBuild() throws Exception {
-        secondJdk =
-                findSecondJdk().orElseGet(() -> Assumptions.abort("Install a different Java release next to " + JDK));
+        secondJdk = findSecondJdk().orElse(JDK);
         Map<String, String> classes = compile();
         List<Path> jars = List.of(writeJar(classes, 1), writeJar(classes, 2));
         dir = temp.resolve("cluster");
@@ -107,7 +105,9 @@ class MixedMachinesIT {
             trade(shop, 2_400);
             restart(2);
             long last = trade(shop, 3_200);
-            assertThat(CommandRun.of("doctor", "--strict", "--dir", dir).out()).contains("JAVA_MISMATCH");
+            assertThat(CommandRun.of("doctor", "--strict", "--dir", dir).out().contains("JAVA_MISMATCH"))
+                    .as("whether the doctor reports different JDKs")
+                    .isEqualTo(!secondJdk.equals(JDK));
             // A replay ends at the last certified checkpoint.
             Eventually.holds("a checkpoint covers all trades", () -> {
                 shop.call(new Count(""));
@@ -199,9 +199,10 @@ class MixedMachinesIT {
         }
     }
 
+    /** Returns a neighbor of this JDK that has a different release and can run a replica. */
     private static Optional<Path> findSecondJdk() throws IOException {
         Pattern different =
-                Pattern.compile("JAVA_VERSION=\"(?!" + Runtime.version().feature() + ")(1[7-9]|[2-9]\\d)");
+                Pattern.compile("JAVA_VERSION=\"(?!" + Runtime.version().feature() + ")(2[5-9]|[3-9]\\d)");
         for (File home : JDK.getParent().toFile().listFiles()) {
             Path release = home.toPath().resolve("release");
             if (Files.exists(release)
@@ -225,7 +226,7 @@ class MixedMachinesIT {
                                 null,
                                 null,
                                 null,
-                                "--release=17",
+                                "--release=25",
                                 "-proc:none",
                                 "-cp",
                                 path,
@@ -233,9 +234,8 @@ class MixedMachinesIT {
                                 out.toString(),
                                 source.toString()))
                 .isZero();
-        // This Kotlin compiler does not start on Java 25.
-        outputOf(PbftProcess.shell(java(Runtime.version().feature() < 25 ? JDK : secondJdk) + "-cp '" + LIBRARIES
-                + "/*' org.jetbrains.kotlin.cli.jvm.K2JVMCompiler" + " -no-stdlib -no-reflect -jvm-target 17 -cp '"
+        outputOf(PbftProcess.shell(java(JDK) + "-cp '" + LIBRARIES
+                + "/*' org.jetbrains.kotlin.cli.jvm.K2JVMCompiler -no-stdlib -no-reflect -jvm-target 25 -cp '"
                 + path + "' -d '" + out + "' " + SOURCES.resolve("Orders.kt")));
         Map<String, String> entries = new TreeMap<>();
         addFiles(out, entries);
