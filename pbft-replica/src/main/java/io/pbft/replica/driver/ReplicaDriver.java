@@ -450,71 +450,65 @@ public final class ReplicaDriver {
     }
 
     private void executeEffect(Effect effect) {
-        if (effect instanceof Effect.JournalAndSend e) {
-            journalPromise(e.promise());
-        } else if (effect instanceof Effect.JournalConfirmation e) {
-            journalConfirmation(e.certificate());
-        } else if (effect instanceof Effect.Send e && e.to().isClient()) {
-            responder.send(executedSeq, e.to(), e.message());
-        } else if (effect instanceof Effect.Send e) {
-            if (e.message() instanceof BatchFetch fetch) {
-                obsoleteVotes.onBatchesRequested(e.to(), fetch.digests());
+        switch (effect) {
+            case Effect.JournalAndSend e -> journalPromise(e.promise());
+            case Effect.JournalConfirmation e -> journalConfirmation(e.certificate());
+            case Effect.Send e when e.to().isClient() -> responder.send(executedSeq, e.to(), e.message());
+            case Effect.Send e -> {
+                if (e.message() instanceof BatchFetch fetch) {
+                    obsoleteVotes.onBatchesRequested(e.to(), fetch.digests());
+                }
+                dependencies.outbox().send(e.to(), e.message());
             }
-            dependencies.outbox().send(e.to(), e.message());
-        } else if (effect instanceof Effect.Broadcast e) {
-            dependencies.outbox().broadcast(e.message());
-        } else if (effect instanceof Effect.VerifyProposedBatch e) {
-            dependencies.listener().onPrePrepareReconstructed(e.from(), e.proposedBatch());
-        } else if (effect instanceof Effect.Execute e) {
-            executeBatch(e);
-        } else if (effect instanceof Effect.AppendLedger e) {
-            dependencies.ledger().append(e);
-        } else if (effect instanceof Effect.SendReplies e) {
-            responder.sendReplies(e);
-        } else if (effect instanceof Effect.SubmitRequest e) {
-            // This request reports that a learner is ready to become a member. A learner executes nothing, so it has
-            // not needed the jars yet. Load them now, and halt if one is missing. Otherwise the cluster would admit a
-            // member that halts on its first batch.
-            operationRunner.versions.useActiveJars();
-            dependencies.outbox().broadcast(learnerSealer.seal(e.request()).message());
-        } else if (effect instanceof Effect.RunQuery e) {
-            runOrQueueQuery(e);
-        } else if (effect instanceof Effect.TakeSnapshot e) {
-            dependencies.ledger().flushBeforeNextCheckpoint(dependencies.store());
-            dependencies
-                    .store()
-                    .takeCheckpoint(
-                            e.seq(),
-                            settings.addToSystemChanges(e.systemChanges()),
-                            root -> handle(new Input.SnapshotTaken(e.seq(), root)));
-        } else if (effect instanceof Effect.InstallState e) {
-            readThrottle.dropQueued();
-            transfer.setTarget(e.checkpoint(), e.kept());
-        } else if (effect instanceof Effect.InstallKeptState e) {
-            readThrottle.dropQueued();
-            dependencies.ledger().flushBeforeNextCheckpoint(dependencies.store());
-            operationRunner.installKeptState(e.kept(), this::onKeptStateWritten);
-        } else if (effect instanceof Effect.SuspendService e) {
-            operationRunner.suspend(e.service());
-            dependencies.listener().onVersionsMayHaveChanged();
-        } else if (effect instanceof Effect.PersistStableProof e) {
-            journalStableCheckpoint(e.stable());
-        } else if (effect instanceof Effect.TruncateJournal e) {
-            truncateJournal(e.stable());
-        } else if (effect instanceof Effect.StoreEvidence e) {
-            dependencies.listener().onEquivocation(e.first(), e.second());
-        } else if (effect instanceof Effect.ReportClientConflict e) {
-            dependencies.listener().onClientEquivocation(e.client());
-        } else if (effect instanceof Effect.PublishClientKeys e) {
-            dependencies.ledger().onClientsChanged(e);
-            dependencies.listener().onClientsChanged(e.keys(), e.successions());
-        } else if (effect instanceof Effect.ReportEvent e) {
-            obsoleteVotes.onView(e.view());
-            dependencies.listener().onCoreEvent(e);
-        } else if (effect instanceof Effect.EnterNextEra e) {
-            endEra(e.proof());
-        } else {
-            throw new IllegalStateException("unknown effect type: " + effect);
+            case Effect.Broadcast e -> dependencies.outbox().broadcast(e.message());
+            case Effect.VerifyProposedBatch e ->
+                dependencies.listener().onPrePrepareReconstructed(e.from(), e.proposedBatch());
+            case Effect.Execute e -> executeBatch(e);
+            case Effect.AppendLedger e -> dependencies.ledger().append(e);
+            case Effect.SendReplies e -> responder.sendReplies(e);
+            case Effect.SubmitRequest e -> {
+                // This request reports that a learner is ready to become a member. A learner executes nothing, so it
+                // has not needed the jars yet. Load them now, and halt if one is missing. Otherwise the cluster would
+                // admit a member that halts on its first batch.
+                operationRunner.versions.useActiveJars();
+                dependencies.outbox().broadcast(learnerSealer.seal(e.request()).message());
+            }
+            case Effect.RunQuery e -> runOrQueueQuery(e);
+            case Effect.TakeSnapshot e -> {
+                dependencies.ledger().flushBeforeNextCheckpoint(dependencies.store());
+                dependencies
+                        .store()
+                        .takeCheckpoint(
+                                e.seq(),
+                                settings.addToSystemChanges(e.systemChanges()),
+                                root -> handle(new Input.SnapshotTaken(e.seq(), root)));
+            }
+            case Effect.InstallState e -> {
+                readThrottle.dropQueued();
+                transfer.setTarget(e.checkpoint(), e.kept());
+            }
+            case Effect.InstallKeptState e -> {
+                readThrottle.dropQueued();
+                dependencies.ledger().flushBeforeNextCheckpoint(dependencies.store());
+                operationRunner.installKeptState(e.kept(), this::onKeptStateWritten);
+            }
+            case Effect.SuspendService e -> {
+                operationRunner.suspend(e.service());
+                dependencies.listener().onVersionsMayHaveChanged();
+            }
+            case Effect.PersistStableProof e -> journalStableCheckpoint(e.stable());
+            case Effect.TruncateJournal e -> truncateJournal(e.stable());
+            case Effect.StoreEvidence e -> dependencies.listener().onEquivocation(e.first(), e.second());
+            case Effect.ReportClientConflict e -> dependencies.listener().onClientEquivocation(e.client());
+            case Effect.PublishClientKeys e -> {
+                dependencies.ledger().onClientsChanged(e);
+                dependencies.listener().onClientsChanged(e.keys(), e.successions());
+            }
+            case Effect.ReportEvent e -> {
+                obsoleteVotes.onView(e.view());
+                dependencies.listener().onCoreEvent(e);
+            }
+            case Effect.EnterNextEra e -> endEra(e.proof());
         }
     }
 

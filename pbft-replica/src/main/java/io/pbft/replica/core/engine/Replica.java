@@ -223,51 +223,36 @@ public final class Replica implements Core {
         for (Effect effect : recoveryEffects.drain()) {
             out.add(effect);
         }
-        if (input instanceof Input.Received received) {
-            onReceived(received.message(), out);
-        } else if (input instanceof Input.Tick tick) {
-            onTick(tick, out);
-        } else if (input instanceof Input.WallTime clock) {
-            state.setWallClock(clock.wallMillis());
-        } else if (input instanceof Input.Burst burst) {
-            inBurst = burst.active();
-        } else if (input instanceof Input.WorkMeasured measured) {
-            if (!proposer.isExecutingEarlierViews()) {
-                measured.stepsByClient().forEach(state.pacing::onWork);
+        switch (input) {
+            case Input.Received received -> onReceived(received.message(), out);
+            case Input.Tick tick -> onTick(tick, out);
+            case Input.WallTime clock -> state.setWallClock(clock.wallMillis());
+            case Input.Burst burst -> inBurst = burst.active();
+            case Input.WorkMeasured measured -> {
+                if (!proposer.isExecutingEarlierViews()) {
+                    measured.stepsByClient().forEach(state.pacing::onWork);
+                }
             }
-        } else if (input instanceof Input.LongExecution timed) {
-            primaryMonitor.onLongExecution(timed.seq(), timed.millis());
-        } else if (input instanceof Input.Executed executed) {
-            execution.onExecuted(executed, out);
-        } else if (input instanceof Input.OutcomeChained chained) {
-            state.outcomes.append(chained.outcome());
-        } else if (input instanceof Input.UnconfirmedState unconfirmed) {
-            state.jarBarrier.enableAfter(unconfirmed.seq(), unconfirmed.settings());
-        } else if (input instanceof Input.OutcomeDiffered differed) {
-            execution.onOutcomeDiffered(differed.seq(), out);
-        } else if (input instanceof Input.ConfirmationDurable durable) {
-            confirmer.onConfirmationDurable(durable.certificate(), out);
-        } else if (input instanceof Input.SnapshotTaken taken) {
-            checkpoints.onSnapshotTaken(taken, out);
-        } else if (input instanceof Input.StateInstalled installed) {
-            checkpoints.replacement.onStateInstalled(installed, out);
-        } else if (input instanceof Input.DecisionsWanted wanted) {
-            catchUp.requestDecisionsForTransfer(wanted, out);
-        } else if (input instanceof Input.TransferFinishing) {
-            checkpoints.replacement.postponeRetarget();
-        } else if (input instanceof Input.ConnectionChanged connection) {
-            catchUp.onConnectionChanged(connection.replica(), connection.up(), out);
-        } else if (input instanceof Input.PeerHeard heard) {
-            state.connections.markHeard(heard.replica(), heard.roundTripMillis());
-        } else if (input instanceof Input.PeerNotConnected absent) {
-            state.connections.markNeverOpened(absent.replica());
-            state.arrivals.markAbsent(absent.replica());
-        } else if (input instanceof Input.CheckpointAwaited awaited) {
-            checkpoints.awaited.setAwaitedCheckpoint(awaited.seq());
-        } else if (input instanceof Input.ShutdownRequested) {
-            viewChanger.onShutdownRequested(out);
-        } else {
-            throw new IllegalStateException("unknown input type: " + input);
+            case Input.LongExecution timed -> primaryMonitor.onLongExecution(timed.seq(), timed.millis());
+            case Input.Executed executed -> execution.onExecuted(executed, out);
+            case Input.OutcomeChained chained -> state.outcomes.append(chained.outcome());
+            case Input.UnconfirmedState unconfirmed ->
+                state.jarBarrier.enableAfter(unconfirmed.seq(), unconfirmed.settings());
+            case Input.OutcomeDiffered differed -> execution.onOutcomeDiffered(differed.seq(), out);
+            case Input.ConfirmationDurable durable -> confirmer.onConfirmationDurable(durable.certificate(), out);
+            case Input.SnapshotTaken taken -> checkpoints.onSnapshotTaken(taken, out);
+            case Input.StateInstalled installed -> checkpoints.replacement.onStateInstalled(installed, out);
+            case Input.DecisionsWanted wanted -> catchUp.requestDecisionsForTransfer(wanted, out);
+            case Input.TransferFinishing _ -> checkpoints.replacement.postponeRetarget();
+            case Input.ConnectionChanged connection ->
+                catchUp.onConnectionChanged(connection.replica(), connection.up(), out);
+            case Input.PeerHeard heard -> state.connections.markHeard(heard.replica(), heard.roundTripMillis());
+            case Input.PeerNotConnected absent -> {
+                state.connections.markNeverOpened(absent.replica());
+                state.arrivals.markAbsent(absent.replica());
+            }
+            case Input.CheckpointAwaited awaited -> checkpoints.awaited.setAwaitedCheckpoint(awaited.seq());
+            case Input.ShutdownRequested _ -> viewChanger.onShutdownRequested(out);
         }
         runUnblockedWork(out);
     }
