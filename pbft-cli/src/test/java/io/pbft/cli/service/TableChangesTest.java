@@ -415,6 +415,7 @@ class TableChangesTest {
             delimiter = '|',
             value = {
                 "group(r.n()) | r.id() == LAST ? 9 : null",
+                "group(r.n()) | switch (r) { case Row(int id, _) when id == LAST -> 9; case Row _ -> 0; }",
                 "n % 7; } | S.contains(n) ? 9 : 0; } static final List<Integer> S = List.of(LAST);",
                 "n % 7; | new Object() { public int hashCode() { return n == LAST ? 9 : 0; } }.hashCode();",
                 "Row(int id, int n) {} | Row(int id, int n) { Row { n = id == LAST ? 0 : n; } }",
@@ -474,6 +475,11 @@ class TableChangesTest {
                         + " static final List<Integer> X = List.of(1); | X.get(0)",
                 "true | static final Map<String, Integer> X = Map.of(\"a\", 1); static int unrelated; | X.get(\"a\")",
                 "true | record R(int x, String s) {} static final List<R> X = List.of(new R(1, \"\")); | X.get(0).x()",
+                "true | sealed interface S {} record P(int x) implements S {} enum E implements S { X }"
+                        + " | switch ((S) new P(n)) { case P(int x) -> Math.clamp(x, 0, 6); case E _ -> 0; }",
+                "true | static final List<Integer> X = List.of(1); | X.reversed().getFirst()",
+                "false | static int x; record P() { static int f() { return x; } }"
+                        + " | switch ((Object) new P()) { case P() when P.f() > 0 -> 1; default -> 0; }",
                 "true | static final java.math.BigDecimal X = java.math.BigDecimal.TEN; | X.intValue()",
                 "true | enum E { X(1), Y(2); final int c; E(int c) { this.c = c; }"
                         + " private static final Map<Integer, E> M = new TreeMap<>();"
