@@ -77,7 +77,7 @@ class ModulePathTest {
         String libraries = classPathWithout(TEST_CLASSES);
         Path shop = folder.resolve("shop");
         List<String> arguments =
-                new ArrayList<>(List.of("--release", "17", "-proc:none", "-p", libraries, "-d", shop.toString()));
+                new ArrayList<>(List.of("--release", "25", "-proc:none", "-p", libraries, "-d", shop.toString()));
         try (Stream<Path> sources = Files.walk(Path.of("src", "modular", "java"))) {
             sources.map(Path::toString).filter(file -> file.endsWith(".java")).forEach(arguments::add);
         }

@@ -29,9 +29,7 @@ import java.net.URLClassLoader;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
 import java.util.ArrayList;
-import java.util.HashSet;
 import java.util.List;
-import java.util.Set;
 import java.util.stream.IntStream;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
@@ -95,21 +93,16 @@ class ClientDeploymentTest {
 
     /** Runs an application in its own class loader, on a thread that outlives it. */
     public static final class Server {
-        /** JDK 17 caches the types of the last record whose methods it linked, until other code uses a record. */
-        private record Unrelated(String name) {}
-
         private Server() {}
 
         public static void main(String[] args) throws Exception {
             ReferenceQueue<ClassLoader> collected = new ReferenceQueue<>();
             WeakReference<ClassLoader> loader = deploy(args[0], args[1], collected);
-            Set<Unrelated> unrelated = new HashSet<>(List.of(new Unrelated("server"), new Unrelated("server")));
-            String failure = "The class loader is still reachable in " + unrelated;
             for (int i = 0; i < 100 && collected.remove(300) == null; i++) {
                 System.gc();
             }
             if (!loader.refersTo(null)) {
-                throw new IllegalStateException(failure);
+                throw new IllegalStateException("The class loader is still reachable");
             }
         }
 

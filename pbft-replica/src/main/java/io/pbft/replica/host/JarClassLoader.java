@@ -7,7 +7,6 @@ import io.pbft.replica.host.environment.JarEnvironment;
 import io.pbft.replica.host.legacy.NewApi;
 import io.pbft.replica.host.limits.AgreedCode;
 import io.pbft.replica.host.limits.Instrumenter;
-import io.pbft.replica.host.limits.JdkGenerators;
 import java.io.ByteArrayInputStream;
 import java.io.InputStream;
 import java.net.MalformedURLException;
@@ -156,7 +155,6 @@ final class JarClassLoader extends ClassLoader {
             for (NewApi api : hidden) {
                 code = api.hideMembers(code, new JarClasses(entries), this);
             }
-            code = JdkGenerators.adapt(code, this, JarBehavior.JDK_GENERATORS.appliesAt(level));
             code = environment.apply(code, this);
             return defineClass(name, code, 0, code.length, domain);
         } else if (!limited) {
@@ -203,7 +201,7 @@ final class JarClassLoader extends ClassLoader {
     }
 
     @Override
-    @SuppressWarnings("deprecation") // Java 17 lacks URL.of.
+    @SuppressWarnings("deprecation") // Jars can observe these URLs, so they are built as in earlier releases.
     protected @Nullable URL findResource(String name) {
         if (content != null) {
             return content.url(name);

@@ -83,7 +83,7 @@ final class JarContent extends URLStreamHandler {
         return entries.getOrDefault(name, entries.get(name + "/"));
     }
 
-    @SuppressWarnings("deprecation") // Java 17 lacks URL.of.
+    @SuppressWarnings("deprecation") // Jars can observe these URLs, so they are built as in earlier releases.
     @Nullable
     URL url(String name) {
         try {

@@ -101,7 +101,7 @@ final class JsonDeserializers {
                 return "Unexpected padding character ('=')" + place + "padding only legal as 3rd or 4th character";
             }
             // Jackson quotes a character only if the JDK's version of Unicode defines it. This table has one bit for
-            // each char, with the answers of Java 17. PrintableCharsTest verifies and regenerates it.
+            // each char, with the answers of Java 17. PrintableCharsTest pins it.
             try (InputStream in = Objects.requireNonNull(Uuids.class.getResourceAsStream("printable-chars.bin"))) {
                 boolean printable = (in.readAllBytes()[c / Byte.SIZE] & (1 << (c % Byte.SIZE))) != 0;
                 return "Illegal character " + (printable ? "'" + c + "' " : "") + code + " in base64 content";

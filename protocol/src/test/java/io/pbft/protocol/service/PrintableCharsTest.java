@@ -2,31 +2,22 @@ package io.pbft.protocol.service;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.pbft.crypto.Digest;
 import java.io.IOException;
 import java.io.InputStream;
-import java.nio.file.Files;
-import java.nio.file.Path;
+import java.util.Objects;
 import org.junit.jupiter.api.Test;
-import org.junit.jupiter.api.condition.EnabledOnJre;
-import org.junit.jupiter.api.condition.JRE;
 
-/** Derives the table of {@link JsonDeserializers} from Java 17. {@code -Dtable.output=FILE} also writes it to a file. */
-@EnabledOnJre(JRE.JAVA_17)
+/**
+ * Pins the table of {@link JsonDeserializers}, which decides replicated error texts. Bit {@code c % 8} of byte {@code c / 8}
+ * is the value of {@code Character.isDefined(c) && !Character.isISOControl(c)} on Java 17.
+ */
 class PrintableCharsTest {
     @Test
-    void tableMarksTheDefinedCharactersExceptControls() throws IOException {
-        byte[] table = new byte[(Character.MAX_VALUE + 1) / Byte.SIZE];
-        for (int c = 0; c <= Character.MAX_VALUE; c++) {
-            if (Character.isDefined(c) && !Character.isISOControl(c)) {
-                table[c / Byte.SIZE] |= (byte) (1 << (c % Byte.SIZE));
-            }
-        }
-        String output = System.getProperty("table.output");
-        if (output != null) {
-            Files.write(Path.of(output), table);
-        }
+    void tableIsThatOfJava17() throws IOException {
         try (InputStream in = JsonDeserializers.class.getResourceAsStream("printable-chars.bin")) {
-            assertThat(in).hasBinaryContent(table);
+            assertThat(Digest.of(Objects.requireNonNull(in).readAllBytes()).toHex())
+                    .isEqualTo("661da035877fc549a466fcb0efece2e3e31afcff22e4941c7840a7880b7d38a8");
         }
     }
 }

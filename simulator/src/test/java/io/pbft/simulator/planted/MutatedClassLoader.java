@@ -103,7 +103,7 @@ final class MutatedClassLoader extends ClassLoader {
         try (StandardJavaFileManager standard = compiler.getStandardFileManager(null, null, null);
                 JavaFileManager manager = new InMemory(standard, written)) {
             List<String> flags = List.of(
-                    "--release", "17", "-proc:none", "-nowarn", "-classpath", System.getProperty("java.class.path"));
+                    "--release", "25", "-proc:none", "-nowarn", "-classpath", System.getProperty("java.class.path"));
             if (!compiler.getTask(said, manager, null, flags, null, units).call()) {
                 throw new IllegalStateException("the patched source does not compile:\n" + said);
             }

@@ -76,8 +76,7 @@ class JarEnvironmentTest {
     void everyMemberAndItsSubstituteLink() throws ReflectiveOperationException {
         assertThat(Substitution.TABLE).isNotEmpty();
         for (String member : Substitution.TABLE.keySet()) {
-            // Java 17 lacks newHashMap and newHashSet.
-            for (int level = member.contains(".newHash") ? 6 : 5; level <= 7; level++) {
+            for (int level = 5; level <= 7; level++) {
                 assertThat(failureOf(member, level).filter(Error.class::isAssignableFrom))
                         .as("%s at level %d", member, level)
                         .isEmpty();

@@ -24,9 +24,6 @@ public enum JarBehavior {
     /** A migration may write only half as many bytes, because the outcome holds a copy of them. */
     HALVED_MIGRATION_WRITES(5),
 
-    /** The jar can use the generators of the module {@code jdk.random}. */
-    JDK_GENERATORS(5),
-
     /** A timer that needs a building index waits with the service's other timers, and only a running build invites a retry. */
     WAITS_FOR_BUILDS(6),
 

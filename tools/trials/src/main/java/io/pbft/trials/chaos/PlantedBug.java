@@ -63,7 +63,7 @@ enum PlantedBug {
     /** Compiles the patched classes, and returns the directory of the class files. */
     Path compile(Path checkout, String classPath, Path target) throws IOException {
         Path classes = target.resolve("classes");
-        List<String> arguments = Programs.commandLine("--release=17", "-proc:none", "-cp", classPath, "-d", classes);
+        List<String> arguments = Programs.commandLine("--release=25", "-proc:none", "-cp", classPath, "-d", classes);
         String[] changes = patch().split("\n(?=@ )", -1);
         for (int i = 0; i < modules.size(); i++) {
             arguments.add(apply(changes[i + 1], checkout.resolve(modules.get(i)), target)
