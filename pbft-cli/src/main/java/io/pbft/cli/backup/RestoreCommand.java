@@ -218,7 +218,8 @@ public final class RestoreCommand implements Callable<Integer> {
         try (ClusterRestorer replicas = ClusterRestorer.ofLoadedState(loaded, clusterDir.path(), cluster)) {
             clients.write(cluster, replicas::putSystemEntry);
             long now = System.currentTimeMillis();
-            OptionalLong etcdRevision = EtcdRestoreMigration.apply(replicas.state(), !keepEtcdRevision, now);
+            OptionalLong etcdRevision =
+                    EtcdRestoreMigration.apply(replicas.state(), cluster.clusterId(), !keepEtcdRevision, now);
             Services.migration(TreeRequest.SERVICE, tree -> RestoredTree.advance(tree, now))
                     .accept(replicas.state());
             for (ClusterConfig.ClientInfo client : cluster.clients()) {

@@ -190,7 +190,7 @@ public record SuccessorState(
             inheritance = new Inheritance(header.cluster(), old, EraConfig.of(genesis), genesis.clusterId());
             Map<Bytes, Optional<Bytes>> system = new TreeMap<>(inheritance.entries());
             old.forEach(entry -> system.putIfAbsent(entry.key(), Optional.empty()));
-            EtcdRestoreMigration.apply(state.store().state(), true, millis);
+            EtcdRestoreMigration.apply(state.store().state(), genesis.clusterId(), true, millis);
             if (Feature.SUCCESSOR_ZXIDS.isInitialIn(genesis.clusterId())) {
                 Services.migration(TreeRequest.SERVICE, tree -> RestoredTree.advance(tree, millis))
                         .accept(state.store().state());

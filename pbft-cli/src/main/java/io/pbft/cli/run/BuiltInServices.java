@@ -17,7 +17,6 @@ import io.pbft.replica.kv.KvStateMachine;
 import io.pbft.replica.service.Services;
 import io.pbft.zookeeper.tree.TreeMachine;
 import io.pbft.zookeeper.tree.TreeRequest;
-import io.pbft.zookeeper.tree.internal.RestoredTree;
 import java.util.List;
 import java.util.function.Function;
 
@@ -52,11 +51,10 @@ public final class BuiltInServices {
 
     /** Clusters of generation 2 start at version 3, and {@code pbft restore} activates it in an older backup. */
     private static Releases etcdVersions(ClusterConfig cluster) {
-        StateMachine latest = FirstUseAfterRestore.wrap(cluster, new EtcdMachine(), EtcdMachine::advanceIfUnused);
         return Feature.REVISED_BUILT_IN_SERVICES.isInitialIn(cluster.clusterId())
-                ? Releases.of(EtcdMachine.SERVICE, 3, latest)
+                ? Releases.of(EtcdMachine.SERVICE, 3, new EtcdMachine())
                 : addedByUpgrade(cluster, Feature.ETCD_AND_GUESTS, EtcdMachine.SERVICE, EtcdMachine.version2())
-                        .with(3, latest, state -> {});
+                        .with(3, new EtcdMachine(), state -> {});
     }
 
     /**
@@ -64,8 +62,8 @@ public final class BuiltInServices {
      * 1, because an imported or restored tree may have no version.
      */
     private static Releases treeVersions(ClusterConfig cluster) {
-        StateMachine latest = FirstUseAfterRestore.wrap(cluster, TreeMachine.version2(), RestoredTree::advanceIfUnused);
-        StateMachine initial =
+        TreeMachine latest = TreeMachine.version2();
+        TreeMachine initial =
                 Feature.REVISED_BUILT_IN_SERVICES.isInitialIn(cluster.clusterId()) ? latest : new TreeMachine();
         return Releases.of(TreeRequest.SERVICE, 1, initial).with(2, latest, state -> {});
     }

@@ -7,6 +7,7 @@ import io.pbft.crypto.Bytes;
 import io.pbft.crypto.Digest;
 import io.pbft.protocol.BuiltInService;
 import io.pbft.protocol.ClusterSettings;
+import io.pbft.protocol.Predecessor;
 import io.pbft.protocol.governance.Action;
 import io.pbft.protocol.governance.GrantedClients;
 import io.pbft.protocol.legacy.LayerChecks;
@@ -28,6 +29,7 @@ import io.pbft.replica.core.execution.Execution;
 import io.pbft.replica.core.replicated.ClientTable;
 import io.pbft.replica.core.replicated.StoredSettings;
 import io.pbft.replica.core.replicated.SystemEntry;
+import io.pbft.replica.host.limits.ClusterRules;
 import io.pbft.replica.host.limits.ServiceCallTracker;
 import java.util.List;
 import java.util.Map;
@@ -58,6 +60,12 @@ final class ActiveSettings {
 
     /** The entries per scan. It is small, because a scan loads the values. */
     private static final int ENTRIES_PER_SCAN = 16;
+
+    /**
+     * Every restored cluster and successor {@linkplain Predecessor#firstUnusedSeq starts above} this sequence number. If a
+     * different cluster ever reaches it, the higher counters of its built-in services are harmless.
+     */
+    private static final long RESTORED_SEQ_MIN = 1L << 36;
 
     private final StateStore store;
     private final StoredSettings initialSettings;
@@ -365,6 +373,13 @@ final class ActiveSettings {
      */
     Set<BuiltInService> disabledBehindLayers() {
         return isActive(Feature.LAYER_CHECKS) ? get().disabled() : Set.of();
+    }
+
+    /** Returns the rules for a call at this sequence number. */
+    ClusterRules clusterRules(long seq) {
+        return new ClusterRules(
+                isActive(Feature.GUARDED_SERVICES),
+                seq >= RESTORED_SEQ_MIN && Feature.FIRST_USE_AFTER_RESTORE.isInitialIn(clusterId));
     }
 
     int featureLevel() {

@@ -533,7 +533,7 @@ final class OperationRunner {
         CallWork.ofThisThread().setHasBudget(settings.isActive(Feature.BATCH_BUDGET));
         try {
             Bytes result = OperationView.requireResultWithinLimit(
-                    HostContext.runGuarding(settings.isActive(Feature.GUARDED_SERVICES), application));
+                    HostContext.runWith(settings.clusterRules(seq), application));
             // Copy the result, because it is retained until the client acknowledges it and may outlive the batch.
             return new Input.Result(Outcome.EXECUTED, result.compact());
         } catch (Releases.MissingReleaseError e) {

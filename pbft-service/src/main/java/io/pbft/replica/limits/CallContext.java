@@ -45,6 +45,15 @@ public interface CallContext extends FormatMeter.Call {
         return true;
     }
 
+    /**
+     * Returns whether a built-in service must advance its counters at its first use, because the cluster was restored or is a
+     * successor. The original cluster may have first used that service after the backup. The restore itself cannot store a
+     * counter for an unused service, because an embedded state machine without named services would see that entry.
+     */
+    default boolean followsRestore() {
+        return false;
+    }
+
     /** Returns whether the call is a migration of a jar with limits. */
     default boolean isMigration() {
         return false;

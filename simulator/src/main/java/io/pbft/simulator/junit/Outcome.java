@@ -8,6 +8,7 @@ import io.pbft.protocol.check.MachineErrors;
 import io.pbft.replica.Operation;
 import io.pbft.replica.StateMachine;
 import io.pbft.replica.VersionedService;
+import io.pbft.replica.host.limits.ClusterRules;
 import io.pbft.replica.host.limits.HostContext;
 import io.pbft.replica.host.timer.StateWithTimers;
 import io.pbft.replica.host.timer.TimerSchedule;
@@ -105,7 +106,7 @@ record Outcome(
 
     /** Gives the replicas and the final replay, which knows no feature level, the same rule for permissions. */
     private static Bytes withNewestRules(Supplier<Bytes> call) {
-        return HostContext.runGuarding(true, call);
+        return HostContext.runWith(ClusterRules.DEFAULT, call);
     }
 
     static Outcome ofQuery(StateMachine machine, Operation operation, StateView state) {

@@ -18,8 +18,7 @@ public final class HostContext implements CallContext {
 
     boolean isInJar;
 
-    /** The cluster's rule for the code outside pinned jars. A unit test has the newest rule. */
-    private boolean clusterGuardsServices = true;
+    private ClusterRules clusterRules = ClusterRules.DEFAULT;
 
     static HostContext ofThisThread() {
         return (HostContext) CallContext.current();
@@ -45,23 +44,30 @@ public final class HostContext implements CallContext {
         return meter.isLimited() && meter.depth == 0;
     }
 
-    /** Runs a call under the cluster's rule for {@link #guardsServices}. */
-    public static <T> T runGuarding(boolean guardsServices, Supplier<T> code) {
+    /** Runs a call under the cluster's rules. */
+    public static <T> T runWith(ClusterRules rules, Supplier<T> code) {
         HostContext context = ofThisThread();
-        boolean outer = context.clusterGuardsServices;
-        context.clusterGuardsServices = guardsServices;
+        ClusterRules outer = context.clusterRules;
+        context.clusterRules = rules;
         try {
             return code.get();
         } finally {
-            context.clusterGuardsServices = outer;
+            context.clusterRules = outer;
         }
+    }
+
+    private boolean runsJar() {
+        return isInJar || meter.level > 0;
     }
 
     @Override
     public boolean guardsServices() {
-        return (isInJar || meter.level > 0)
-                ? JarBehavior.GUARDED_BY_DEFAULT.appliesAt(meter.level)
-                : clusterGuardsServices;
+        return runsJar() ? JarBehavior.GUARDED_BY_DEFAULT.appliesAt(meter.level) : clusterRules.guardsServices();
+    }
+
+    @Override
+    public boolean followsRestore() {
+        return clusterRules.followsRestore() && !runsJar();
     }
 
     @Override

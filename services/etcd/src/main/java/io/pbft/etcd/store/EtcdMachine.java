@@ -9,6 +9,7 @@ import io.pbft.etcd.codec.HistoryPosition;
 import io.pbft.protocol.wire.WireWriter;
 import io.pbft.replica.Operation;
 import io.pbft.replica.StateMachine;
+import io.pbft.replica.limits.CallContext;
 import java.util.OptionalLong;
 
 /**
@@ -83,21 +84,16 @@ public final class EtcdMachine implements StateMachine {
         if (state.get(Keys.META).isEmpty()) {
             return OptionalLong.empty();
         }
-        StoreMetadata meta = StoreMetadata.read(state, true);
+        return OptionalLong.of(advance(StoreMetadata.read(state, true), state, nowMillis));
+    }
+
+    private static long advance(StoreMetadata meta, State state, long nowMillis) {
         long byClock = (nowMillis - RESTORE_ORIGIN_MILLIS) * REVISIONS_PER_MILLI;
         meta.revision =
                 Math.max(meta.revision + RESTORE_REVISION_JUMP_MIN, Math.min(byClock, RESTORE_CLOCK_REVISION_MAX));
         meta.compactRevision = meta.revision;
         state.put(Keys.META, meta.encode());
-        return OptionalLong.of(meta.revision);
-    }
-
-    /** Like {@link #advanceAfterRestore}, but only for a service that has never been used. */
-    public static void advanceIfUnused(State state, long nowMillis) {
-        if (state.get(Keys.META).isEmpty()) {
-            state.put(Keys.META, StoreMetadata.read(state, true).encode());
-            advanceAfterRestore(state, nowMillis);
-        }
+        return meta.revision;
     }
 
     @Override
@@ -114,6 +110,9 @@ public final class EtcdMachine implements StateMachine {
     private Bytes execute(Operation operation, State state) {
         Command command = authorizeAndDecode(operation);
         StoreMetadata meta = StoreMetadata.read(state, hasIndex);
+        if (CallContext.current().followsRestore() && state.get(Keys.META).isEmpty()) {
+            advance(meta, state, operation.timeMillis());
+        }
         long quota = meta.usedBytes
                 + Math.min(quotaBytes - meta.usedBytes, state.sizeLimit().availableBytes());
         long before = meta.revision;

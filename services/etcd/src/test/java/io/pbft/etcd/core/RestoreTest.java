@@ -8,6 +8,8 @@ import io.pbft.etcd.api.Kv.DeleteRangeRequest;
 import io.pbft.etcd.api.Kv.RangeRequest;
 import io.pbft.etcd.api.Watch.WatchCreateRequest;
 import io.pbft.etcd.store.EtcdMachine;
+import io.pbft.replica.host.limits.ClusterRules;
+import io.pbft.replica.host.limits.HostContext;
 import java.time.Instant;
 import java.util.List;
 import org.junit.jupiter.api.Test;
@@ -37,8 +39,7 @@ class RestoreTest {
     @Test
     void unusedStoreServesWritesAndWatchesAfterItsRevisionHasAdvanced() {
         cluster.state.scan(Bytes.EMPTY, Bytes.EMPTY, 100).forEach(entry -> cluster.state.delete(entry.key()));
-        EtcdMachine.advanceIfUnused(cluster.state, NOW);
-        long revision = cluster.put("k", "v");
+        long revision = HostContext.runWith(new ClusterRules(true, true), () -> cluster.put("k", "v"));
         assertThat(revision).isGreaterThan(1_000_000_000);
         cluster.advance(5_000);
         WatchCreateRequest watch =

@@ -29,24 +29,17 @@ public final class RestoredTree {
      */
     public static void advance(State state, long nowMillis) {
         state.get(Keys.COUNTERS).map(TreeCounters::decode).ifPresent(counters -> {
-            long byClock = Math.min((nowMillis - ORIGIN_MILLIS) * ZXIDS_PER_MILLI, CLOCK_ZXID_MAX);
-            counters.lastZxid = Math.max(counters.lastZxid + JUMP_MIN, byClock);
-            TreeLog.clear(state, counters);
+            advance(counters, state, nowMillis);
             state.put(Keys.COUNTERS, counters.encode());
             revokeSessions(state);
         });
     }
 
-    /** Like {@link #advance}, but only for a service that has never been used. */
-    public static void advanceIfUnused(State state, long nowMillis) {
-        if (state.get(Keys.COUNTERS).isEmpty()) {
-            StateBuffer nodes = new StateBuffer(state);
-            new Tree(nodes).createBuiltInNodes();
-            nodes.commit();
-            nodes.writeTo(state);
-            state.put(Keys.COUNTERS, new TreeCounters().encode());
-            advance(state, nowMillis);
-        }
+    /** Advances the counters, which the caller must store, and empties the log. */
+    static void advance(TreeCounters counters, State state, long nowMillis) {
+        long byClock = Math.min((nowMillis - ORIGIN_MILLIS) * ZXIDS_PER_MILLI, CLOCK_ZXID_MAX);
+        counters.lastZxid = Math.max(counters.lastZxid + JUMP_MIN, byClock);
+        TreeLog.clear(state, counters);
     }
 
     /**

@@ -8,6 +8,7 @@ import io.pbft.replica.Operation;
 import io.pbft.replica.StateMachine;
 import io.pbft.replica.frontend.SessionClock;
 import io.pbft.replica.frontend.Upload;
+import io.pbft.replica.limits.CallContext;
 import io.pbft.replica.limits.CallWork;
 import io.pbft.zookeeper.tree.TreeMachine;
 import io.pbft.zookeeper.tree.TreeRequest;
@@ -148,6 +149,9 @@ public final class TreeExecutor implements StateMachine {
             if (counted.isEmpty()) {
                 tree.createBuiltInNodes();
                 stateBuffer.commit();
+                if (CallContext.current().followsRestore()) {
+                    RestoredTree.advance(counters, state, operation.timeMillis());
+                }
             }
             this.clock = new SessionClock(stateBuffer, Keys.FRONT_ENDS, counters.clock);
             this.sessions = new Sessions(stateBuffer, clock, tree);

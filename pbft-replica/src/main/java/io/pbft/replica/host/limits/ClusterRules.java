@@ -1,0 +1,14 @@
+package io.pbft.replica.host.limits;
+
+import io.pbft.replica.limits.CallContext;
+
+/**
+ * The cluster's rules for the code outside pinned jars. They are the same on all replicas at each call.
+ *
+ * @param guardsServices see {@link CallContext#guardsServices}
+ * @param followsRestore see {@link CallContext#followsRestore}
+ */
+public record ClusterRules(boolean guardsServices, boolean followsRestore) {
+    /** The rules of a new cluster, which also apply in a unit test. */
+    public static final ClusterRules DEFAULT = new ClusterRules(true, false);
+}
