@@ -145,6 +145,7 @@ public final class JournalReplay {
         try (TemporaryState state = new TemporaryState(work)) {
             StateStore store = state.store();
             ReplayDriver driver = new ReplayDriver(plan.era(), plan.era(), store, machine);
+            driver.enforceDeclaration();
             driver.setFailureListener(failures::add);
             plan.executed().stream().filter(outcomes::needsService).findFirst().ifPresent(first -> {
                 long seq = first.certificate().seq();

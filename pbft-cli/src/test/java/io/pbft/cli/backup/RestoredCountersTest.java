@@ -40,7 +40,9 @@ import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
-/** Tests that a restored cluster reissues no etcd revisions or ZooKeeper zxids, whichever program hosts these services. */
+/**
+ * Tests that a restored cluster reissues no etcd revisions or ZooKeeper zxids, whichever program hosts these services.
+ */
 class RestoredCountersTest {
     private static final long RESTORED_SEQ = Predecessor.firstUnusedSeq(System.currentTimeMillis());
     private static final Counters USUAL = new Counters(1, 1L << 32);

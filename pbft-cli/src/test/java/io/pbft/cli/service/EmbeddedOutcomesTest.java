@@ -82,6 +82,31 @@ class EmbeddedOutcomesTest {
     }
 
     @Test
+    void serviceThatIsAddedLaterRunsOnlyOnceOutcomesAreConfirmed() {
+        init("--services", "kv");
+        replicas.startFour(dir, () -> Services.of(new KvStateMachine()));
+        run("put", "--dir", dir, "key", "value");
+        replicas.stop(3);
+        for (int id = 0; id < 3; id++) {
+            replicas.stop(id);
+            replicas.start(dir, id, stamp("early"));
+        }
+        assertThatThrownBy(this::call).hasMessageContaining("no service of that name");
+        replicas.start(dir, 3, Services.of(new KvStateMachine()));
+        replicas.awaitConnected();
+
+        run("upgrade", "activate", "--dir", dir, "--service", "pbft-outcomes=2");
+        replicas.stop(3);
+        assertThat(call()).isEqualTo("early");
+
+        // The last replica has executed the refused call without the service, and must still agree with its peers.
+        replicas.start(dir, 3, stamp("early"));
+        replicas.stop(2);
+        assertThat(stored()).isEqualTo("early");
+        assertResultSurvivesARestart();
+    }
+
+    @Test
     void rejoinIsAllowedBecauseTheClusterMayConfirmOutcomesByNow() {
         init("--services", "kv");
         replicas.start(dir, 3, stamp("late"), ServerOptions.DEFAULT.withRejoin(true));

@@ -13,6 +13,7 @@ import io.pbft.protocol.governance.GrantedClients;
 import io.pbft.protocol.legacy.LayerChecks;
 import io.pbft.protocol.membership.AdminResult;
 import io.pbft.protocol.membership.ApprovedChange;
+import io.pbft.protocol.membership.ClusterIds;
 import io.pbft.protocol.membership.Feature;
 import io.pbft.protocol.membership.FeatureLevel;
 import io.pbft.protocol.membership.JarRules;
@@ -47,7 +48,8 @@ import org.jspecify.annotations.Nullable;
  * <p>The size is tracked only while there is a limit, because tracking costs a lookup for each write. When a limit is
  * first set, each batch measures a bounded part of the existing state. Until that ends, the size is too low.
  *
- * <p>Only {@link #get}, {@link #jars}, {@link #rules}, {@link #featureLevel} and {@link #quotas} are thread-safe.
+ * <p>Only {@link #get}, {@link #jars}, {@link #rules}, {@link #featureLevel}, {@link #refusesEmbedded} and {@link
+ * #quotas} are thread-safe.
  */
 final class ActiveSettings {
     /**
@@ -62,8 +64,8 @@ final class ActiveSettings {
     private static final int ENTRIES_PER_SCAN = 16;
 
     /**
-     * Every restored cluster and successor {@linkplain Predecessor#firstUnusedSeq starts above} this sequence number. If a
-     * different cluster ever reaches it, the higher counters of its built-in services are harmless.
+     * Every restored cluster and successor {@linkplain Predecessor#firstUnusedSeq starts above} this sequence number.
+     * If a different cluster ever reaches it, the higher counters of its built-in services are harmless.
      */
     private static final long RESTORED_SEQ_MIN = 1L << 36;
 
@@ -81,6 +83,12 @@ final class ActiveSettings {
 
     /** The value of {@link SystemEntry#NEXT_TIMER}. */
     private OptionalLong nextTimerMillis;
+
+    /**
+     * Whether the founders have excluded embedded services, and the driver {@linkplain #enforceDeclaration enforces}
+     * that.
+     */
+    private boolean excludesEmbedded;
 
     /** The feature level before the current batch. */
     private int levelBeforeBatch;
@@ -379,7 +387,20 @@ final class ActiveSettings {
     ClusterRules clusterRules(long seq) {
         return new ClusterRules(
                 isActive(Feature.GUARDED_SERVICES),
-                seq >= RESTORED_SEQ_MIN && Feature.FIRST_USE_AFTER_RESTORE.isInitialIn(clusterId));
+                seq >= RESTORED_SEQ_MIN && Feature.FIRST_USE_AFTER_RESTORE.isInitialIn(clusterId),
+                refusesEmbedded());
+    }
+
+    /**
+     * Applies the founders' declaration of services. Simulations and trials omit that, because they embed any service.
+     */
+    void enforceDeclaration() {
+        excludesEmbedded = !ClusterIds.initialServices(clusterId).embedded();
+    }
+
+    /** See {@link ClusterRules#refusesEmbedded}. */
+    boolean refusesEmbedded() {
+        return excludesEmbedded && !storedSettings.confirmsAll();
     }
 
     int featureLevel() {

@@ -33,11 +33,13 @@ import io.pbft.replica.host.timer.ScheduledTimer;
 import io.pbft.replica.host.timer.StateWithTimers;
 import io.pbft.replica.host.timer.TimerAdministration;
 import io.pbft.replica.host.timer.TimerSchedule;
+import io.pbft.replica.limits.CallContext;
 import io.pbft.replica.limits.CallWork;
 import io.pbft.replica.limits.FailureText;
 import io.pbft.replica.outcome.BatchOutcome;
 import io.pbft.replica.outcome.OutcomeChecksum;
 import io.pbft.replica.service.Permissions;
+import io.pbft.replica.service.Services;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
@@ -275,8 +277,19 @@ final class OperationRunner {
             // is not charged to that budget.
             return closeView(view, runCatching(OperationFailure.Kind.TIMER, FiredTimer.CLIENT, () -> work.apply(view)));
         };
-        return DueTimers.fire(
-                store.state(), context, workBudget, keepsPayloads, next, stateMachine::apply, transactions);
+        return DueTimers.fire(store.state(), context, workBudget, keepsPayloads, next, this::applyTimer, transactions);
+    }
+
+    private Bytes applyTimer(Operation operation, State state) {
+        requireAllowedWithoutServices();
+        return stateMachine.apply(operation, state);
+    }
+
+    /** Checks a state machine that is one unnamed service. {@link Services} checks each of its services itself. */
+    private void requireAllowedWithoutServices() {
+        if (settings.refusesEmbedded() && Services.find(stateMachine).isEmpty()) {
+            CallContext.current().requireAllowed(stateMachine);
+        }
     }
 
     /**
@@ -433,6 +446,7 @@ final class OperationRunner {
     private void requireAvailable(Operation operation) {
         Bytes payload = operation.payloadView();
         settings.requireEnabled(payload);
+        requireAllowedWithoutServices();
         // A grant can restrict a client to certain services. The class Services enforces that, but an application can
         // supply a state machine that does not use Services. Without this check, a restricted client could call such a
         // state machine.

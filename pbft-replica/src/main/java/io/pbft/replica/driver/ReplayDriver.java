@@ -233,6 +233,11 @@ public final class ReplayDriver {
         return settings.jars();
     }
 
+    /** Refuses embedded services like the replicas of a real cluster. See {@link ReplicaDriver.Dependencies}. */
+    public void enforceDeclaration() {
+        settings.enforceDeclaration();
+    }
+
     /** @param waiter returns true once a missing jar may have arrived, or false to let {@link #execute} throw the error */
     public void setJarWaiter(Predicate<MissingJarError> waiter) {
         operationRunner.versions.setJarWaiter(waiter);

@@ -84,6 +84,8 @@ public final class ReplicaDriver {
      *
      * @param sealer signs messages; also used on the journal's thread and by {@code replyExecutor}
      * @param replyExecutor signs and sends replies, in any order. {@code Runnable::run} does so on the driver's thread
+     * @param enforcesDeclaration whether a cluster whose founders have excluded embedded services refuses them until it
+     *     confirms all outcomes. A simulation embeds its service in any cluster, so it passes false
      */
     public record Dependencies(
             Sealer sealer,
@@ -94,7 +96,8 @@ public final class ReplicaDriver {
             DriverListener listener,
             Executor replyExecutor,
             LedgerSink ledger,
-            SpoolFile spool) {
+            SpoolFile spool,
+            boolean enforcesDeclaration) {
         /** Creates the dependencies of a replica without a ledger, and without space to spool decisions. */
         public Dependencies(
                 Sealer sealer,
@@ -113,7 +116,8 @@ public final class ReplicaDriver {
                     listener,
                     replyExecutor,
                     LedgerSink.NONE,
-                    new MemorySpoolFile(0));
+                    new MemorySpoolFile(0),
+                    false);
         }
     }
 
@@ -183,6 +187,9 @@ public final class ReplicaDriver {
                 dependencies.store(),
                 dependencies.sealer().clusterId(),
                 config.era().genesisJars());
+        if (dependencies.enforcesDeclaration()) {
+            settings.enforceDeclaration();
+        }
         dependencies.ledger().useFeatureLevel(settings::featureLevel);
         this.operationRunner = new OperationRunner(
                 dependencies.stateMachine(),
@@ -322,6 +329,14 @@ public final class ReplicaDriver {
     /** Returns the pinned jars as of the last executed operation. Thread-safe. */
     public List<JarVersion> jars() {
         return settings.jars();
+    }
+
+    /**
+     * Returns whether the cluster refuses embedded and unpinned services as of the last executed operation.
+     * Thread-safe.
+     */
+    public boolean refusesEmbedded() {
+        return settings.refusesEmbedded();
     }
 
     /** Returns the rules of the jars with work limits as of the last executed operation. Thread-safe. */

@@ -16,6 +16,7 @@ import io.pbft.replica.StateMachine;
 import io.pbft.replica.VersionedService;
 import io.pbft.replica.host.MissingJarError;
 import io.pbft.replica.host.PinnedServices;
+import io.pbft.replica.host.limits.EmbeddedCode;
 import io.pbft.replica.host.limits.ServiceCallTracker;
 import io.pbft.replica.host.timer.FailedTimers;
 import io.pbft.replica.host.timer.TimerSchedule;
@@ -134,6 +135,11 @@ final class ServiceVersions {
             return settings.applyConfirmationChange(change);
         }
         if (!change.isVersionQuery()) {
+            if (settings.refusesEmbedded()
+                    && !EmbeddedCode.isBuiltIn(change.service())
+                    && JarVersion.find(settings.jars(), change.service()).isEmpty()) {
+                throw EmbeddedCode.refusal();
+            }
             // The new version may fix the bug that made a timer fail, so failed timers fire once more. The name in the
             // change does not identify the affected services, because a Releases has its own name and may wrap several.
             // Retry the timers of all services that have no pinned jar.

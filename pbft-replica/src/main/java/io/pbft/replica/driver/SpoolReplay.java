@@ -38,6 +38,9 @@ final class SpoolReplay {
         this.store = dependencies.store();
         this.spool = spool;
         this.executor = new ReplayDriver(config, dependencies.sealer().clusterId(), store, dependencies.stateMachine());
+        if (dependencies.enforcesDeclaration()) {
+            executor.enforceDeclaration();
+        }
         this.tickMillis = config.parameters().tickMillis();
         this.executedSeq = store.durableSeq();
         this.releasedSeq = executedSeq;

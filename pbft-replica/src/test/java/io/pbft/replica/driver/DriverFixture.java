@@ -148,7 +148,8 @@ public final class DriverFixture {
                 listener,
                 Runnable::run,
                 ledger,
-                new MemorySpoolFile(1 << 20));
+                new MemorySpoolFile(1 << 20),
+                false);
     }
 
     public static StateMachine machine(Apply apply) {

@@ -106,7 +106,8 @@ class StateTransferTest {
                         mock(DriverListener.class),
                         Runnable::run,
                         LedgerSink.NONE,
-                        spool),
+                        spool,
+                        false),
                 (event, seq, detail) ->
                         replayEvents.addAll(event == CoreEvent.STATE_REPLAY ? List.of(detail) : List.of()),
                 this::onInput,

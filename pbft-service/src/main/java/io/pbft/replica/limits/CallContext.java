@@ -3,6 +3,7 @@ package io.pbft.replica.limits;
 import io.pbft.crypto.Bytes;
 import io.pbft.protocol.service.rules.FormatMeter;
 import io.pbft.replica.Operation;
+import io.pbft.replica.StateMachine;
 import java.util.ServiceLoader;
 import java.util.function.Supplier;
 
@@ -46,13 +47,25 @@ public interface CallContext extends FormatMeter.Call {
     }
 
     /**
-     * Returns whether a built-in service must advance its counters at its first use, because the cluster was restored or is a
-     * successor. The original cluster may have first used that service after the backup. The restore itself cannot store a
-     * counter for an unused service, because an embedded state machine without named services would see that entry.
+     * Returns whether a built-in service must advance its counters at its first use, because the cluster was restored
+     * or is a successor. The original cluster may have first used that service after the backup. The restore itself
+     * cannot store a counter for an unused service, because an embedded state machine without named services would see
+     * that entry.
      */
     default boolean followsRestore() {
         return false;
     }
+
+    /**
+     * Returns whether the cluster treats this service on the class path as absent, because it would not confirm its
+     * outcomes.
+     */
+    default boolean hidesService(String name) {
+        return false;
+    }
+
+    /** Fails the call if the cluster would not confirm the outcomes of this unnamed service. */
+    default void requireAllowed(StateMachine unnamed) {}
 
     /** Returns whether the call is a migration of a jar with limits. */
     default boolean isMigration() {

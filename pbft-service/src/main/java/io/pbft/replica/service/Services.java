@@ -10,6 +10,7 @@ import io.pbft.protocol.service.Service;
 import io.pbft.replica.Operation;
 import io.pbft.replica.StateMachine;
 import io.pbft.replica.VersionedService;
+import io.pbft.replica.limits.CallContext;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
@@ -144,9 +145,10 @@ public final class Services implements StateMachine {
     @Override
     public Bytes apply(Operation operation, State state) {
         if (operation.client() == FiredTimer.CLIENT && operation.payloadView().startsWith(ServiceState.UNNAMED_ROUTE)) {
-            return unnamed.apply(
-                    stripPrefix(ServiceState.UNNAMED_ROUTE, operation),
-                    ServiceState.ofService(state, Bytes.EMPTY, unnamedIsVersioned));
+            return machineForPrefix(Bytes.EMPTY)
+                    .apply(
+                            stripPrefix(ServiceState.UNNAMED_ROUTE, operation),
+                            ServiceState.ofService(state, Bytes.EMPTY, unnamedIsVersioned));
         }
         if (isBundleForJars(operation.payloadView())) {
             return Bundles.runEach(operation, part -> apply(part, state));
@@ -240,11 +242,13 @@ public final class Services implements StateMachine {
 
     private StateMachine machineForPrefix(Bytes prefix) {
         if (prefix.isEmpty()) {
+            CallContext.current().requireAllowed(unnamed);
             return unnamed;
         }
         StateMachine fromJar = pinned == null ? null : pinned.machineFor(prefix);
         StateMachine machine = fromJar == null ? named.get(prefix) : fromJar;
-        if (machine == null) {
+        // A hidden service has the same result as on the replicas that lack it.
+        if (machine == null || (fromJar == null && CallContext.current().hidesService(nameOf(prefix)))) {
             throw new IllegalArgumentException("this cluster has no service of that name");
         }
         return machine;

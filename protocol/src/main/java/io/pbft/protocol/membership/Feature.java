@@ -83,7 +83,9 @@ public enum Feature {
     /** The revision and the zxid also jump if a backup never used their service. The cluster's generation decides. */
     FIRST_USE_AFTER_RESTORE(Release.V0_10),
 
-    /** The revision also jumps if the etcd service is embedded without a version. The new cluster's generation decides. */
+    /**
+     * The revision also jumps if the etcd service is embedded without a version. The new cluster's generation decides.
+     */
     EMBEDDED_REVISIONS(Release.V0_10),
 
     /** An embedded or unpinned service that does not check permissions itself gets a guard, and a denial has its own code. */

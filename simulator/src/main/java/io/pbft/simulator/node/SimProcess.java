@@ -150,7 +150,8 @@ final class SimProcess {
                         new Listener(),
                         Runnable::run,
                         host.ledger().open(config, recovered, this::halt),
-                        new MemorySpoolFile(SPOOL_BYTES_MAX)),
+                        new MemorySpoolFile(SPOOL_BYTES_MAX),
+                        false),
                 world.readBudgetBytes());
     }
 

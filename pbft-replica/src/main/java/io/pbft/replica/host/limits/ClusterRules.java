@@ -7,8 +7,10 @@ import io.pbft.replica.limits.CallContext;
  *
  * @param guardsServices see {@link CallContext#guardsServices}
  * @param followsRestore see {@link CallContext#followsRestore}
+ * @param refusesEmbedded whether the founders have excluded embedded and unpinned services, and the cluster does not
+ *     confirm all outcomes yet
  */
-public record ClusterRules(boolean guardsServices, boolean followsRestore) {
+public record ClusterRules(boolean guardsServices, boolean followsRestore, boolean refusesEmbedded) {
     /** The rules of a new cluster, which also apply in a unit test. */
-    public static final ClusterRules DEFAULT = new ClusterRules(true, false);
+    public static final ClusterRules DEFAULT = new ClusterRules(true, false, false);
 }

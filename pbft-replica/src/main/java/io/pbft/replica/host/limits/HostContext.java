@@ -3,6 +3,7 @@ package io.pbft.replica.host.limits;
 import io.pbft.crypto.Bytes;
 import io.pbft.protocol.service.rules.JarBehavior;
 import io.pbft.replica.Operation;
+import io.pbft.replica.StateMachine;
 import io.pbft.replica.host.bytecode.IndexDigest;
 import io.pbft.replica.limits.CallContext;
 import io.pbft.replica.limits.CallWork;
@@ -68,6 +69,22 @@ public final class HostContext implements CallContext {
     @Override
     public boolean followsRestore() {
         return clusterRules.followsRestore() && !runsJar();
+    }
+
+    @Override
+    public boolean hidesService(String name) {
+        return refusesEmbedded() && !EmbeddedCode.isBuiltIn(name);
+    }
+
+    @Override
+    public void requireAllowed(StateMachine unnamed) {
+        if (refusesEmbedded() && EmbeddedCode.existsIn(unnamed)) {
+            throw EmbeddedCode.refusal();
+        }
+    }
+
+    private boolean refusesEmbedded() {
+        return clusterRules.refusesEmbedded() && !runsJar();
     }
 
     @Override

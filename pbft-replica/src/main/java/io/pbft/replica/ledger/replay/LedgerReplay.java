@@ -381,6 +381,7 @@ public final class LedgerReplay implements AutoCloseable {
                         + " sequence number " + executedSeq + " are unknown" + BACKUP_ADVICE);
             }
             driver = new ReplayDriver(genesis, era, store, stateMachine);
+            driver.enforceDeclaration();
             driver.setJarWaiter(this::awaitJar);
             if (observer != null) {
                 driver.trackDetails();

@@ -1,48 +1,25 @@
 package io.pbft.replica.server.config;
 
-import io.pbft.protocol.BuiltInService;
 import io.pbft.protocol.ClusterConfig;
 import io.pbft.protocol.ConfigException;
 import io.pbft.protocol.membership.ClusterIds;
 import io.pbft.protocol.membership.InitialServices;
 import io.pbft.replica.StateMachine;
-import io.pbft.replica.kv.KvStateMachine;
+import io.pbft.replica.host.limits.EmbeddedCode;
 import io.pbft.replica.server.ReplicaFolder;
 import io.pbft.replica.server.files.DirectoryMarkers;
-import io.pbft.replica.service.Layer;
-import io.pbft.replica.service.Services;
-import java.util.stream.Stream;
 
-/**
- * Detects the embedded and unpinned services of this replica. The answer may differ between replicas, so it serves only to advise
- * operators, and must never affect a replicated result.
- */
+/** Reports at the first start that a cluster will not run the embedded or unpinned services of this replica. */
 public final class EmbeddedServices {
     private EmbeddedServices() {}
-
-    /** Returns whether a state machine has a service that is neither built in nor a pinned jar. */
-    public static boolean existIn(StateMachine machine) {
-        if (machine instanceof Layer layer) {
-            return existIn(layer.inner());
-        }
-        if (machine instanceof Services services) {
-            return existIn(services.unnamed())
-                    || services.classPathServiceNames().stream().anyMatch(name -> !name.isEmpty() && !isBuiltIn(name));
-        }
-        return !(machine instanceof KvStateMachine);
-    }
-
-    private static boolean isBuiltIn(String name) {
-        return Stream.of(BuiltInService.values())
-                .anyMatch(service -> service.serviceName().equals(name));
-    }
 
     /**
      * Refuses the first start of a founding replica if the founders have excluded its services. Any other start, including a
      * rejoin, is allowed, because the cluster may confirm all outcomes by now, and the replica cannot know that before it has
-     * caught up. The same applies to a successor, whose setting is in its initial state.
+     * caught up. The same applies to a successor, whose setting is in its initial state. Such a replica refuses the
+     * calls to these services instead.
      *
-     * @throws ConfigException if the services would run without confirmed outcomes
+     * @throws ConfigException if the services would be refused
      */
     public static void requireAllowed(
             int id, ClusterConfig cluster, ReplicaFolder folder, StateMachine machine, boolean rejoins) {
@@ -54,7 +31,7 @@ public final class EmbeddedServices {
                 && !rejoins
                 && !declared.embedded()
                 && DirectoryMarkers.hasNeverStarted(folder)
-                && existIn(machine)) {
+                && EmbeddedCode.existsIn(machine)) {
             throw new ConfigException(
                     folder.path().toString(),
                     "",

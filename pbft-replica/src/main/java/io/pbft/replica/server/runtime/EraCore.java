@@ -106,7 +106,8 @@ final class EraCore {
                 listener,
                 this::runReplyTask,
                 context.ledger.map(LedgerSink.class::cast).orElse(LedgerSink.NONE),
-                spool);
+                spool,
+                true);
         return new ReplicaDriver(start.config(), parts.core(), start.recovered().reserved(), seams);
     }
 

@@ -19,6 +19,7 @@ import io.pbft.replica.core.Config;
 import io.pbft.replica.core.Recovered;
 import io.pbft.replica.core.ReplicaReport;
 import io.pbft.replica.driver.ReplicaDriver;
+import io.pbft.replica.host.limits.EmbeddedCode;
 import io.pbft.replica.ledger.files.DiskLedgerFiles;
 import io.pbft.replica.server.ReplicaFolder;
 import io.pbft.replica.server.ReplicaServer;
@@ -137,6 +138,7 @@ public final class EraServer implements AutoCloseable {
             monitoring.start(network.admission(), transport.listenAddress());
             missedEras.start(transport, neighbours.greeting());
             context.resources.add(new RemovalDetector(transport, this::shouldProbeForRemoval));
+            warnIfServicesAreRefused(stateMachine);
             logStartup(scheme.accelerator().orElse("Bouncy Castle"));
         } catch (RuntimeException | Error e) {
             context.resources.closeAll();
@@ -215,6 +217,17 @@ public final class EraServer implements AutoCloseable {
         }
         eras.storeEra(proof, following);
         next.accept(following);
+    }
+
+    /** Only warns, because the replica may not have executed the change that turns on the confirmation yet. */
+    private void warnIfServicesAreRefused(StateMachine stateMachine) {
+        if (driver().refusesEmbedded() && EmbeddedCode.existsIn(stateMachine)) {
+            LOG.warn(
+                    "replica {} refuses calls to its embedded services and unpinned jars until the cluster confirms"
+                            + " their outcomes. Unless an administrator has already done so, run:"
+                            + " pbft upgrade activate --service pbft-outcomes=2",
+                    context.id);
+        }
     }
 
     private void logStartup(String signatures) {

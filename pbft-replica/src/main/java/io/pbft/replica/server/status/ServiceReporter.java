@@ -14,9 +14,9 @@ import io.pbft.protocol.service.JarVersion;
 import io.pbft.replica.VersionedService;
 import io.pbft.replica.core.replicated.StoredSettings;
 import io.pbft.replica.host.PinnedServices;
+import io.pbft.replica.host.limits.EmbeddedCode;
 import io.pbft.replica.host.timer.FailedTimers;
 import io.pbft.replica.host.timer.TimerHold;
-import io.pbft.replica.server.config.EmbeddedServices;
 import io.pbft.replica.server.config.JarServices;
 import io.pbft.replica.server.config.ServiceBuild;
 import io.pbft.replica.service.Services;
@@ -215,6 +215,6 @@ public final class ServiceReporter {
                 rules,
                 Services.find(machine).map(Services::classPathServiceNames).orElse(List.of()),
                 PLATFORM,
-                EmbeddedServices.existIn(machine));
+                EmbeddedCode.existsIn(machine));
     }
 }
