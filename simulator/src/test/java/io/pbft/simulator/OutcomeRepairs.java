@@ -18,6 +18,7 @@ import io.pbft.simulator.node.ReplicaNode;
 import java.util.ArrayList;
 import java.util.Collections;
 import java.util.Comparator;
+import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
@@ -26,7 +27,18 @@ import java.util.Set;
 import java.util.TreeSet;
 
 /** Prepares and distributes the repairs of an {@link OutcomeScenario}, with and without the mistakes of operators. */
-record OutcomeRepairs(RepairCluster cluster, Random random) {
+final class OutcomeRepairs {
+    private final RepairCluster cluster;
+    private final Random random;
+
+    /** The replicas that have accepted each repair, in any offer. */
+    private final Map<Repair, Set<Integer>> acceptances = new HashMap<>();
+
+    OutcomeRepairs(RepairCluster cluster, Random random) {
+        this.cluster = cluster;
+        this.random = random;
+    }
+
     /** Offers a repair from only one journal, which may also drop too much or too little, to running replicas. */
     void offerCarelessRepair() {
         Repair.Loss loss = List.of(Repair.Loss.NONE, Repair.Loss.UNKNOWN, Repair.Loss.KNOWN)
@@ -58,11 +70,23 @@ record OutcomeRepairs(RepairCluster cluster, Random random) {
         } catch (RecoveryException e) {
             // The cluster may only be slow. Otherwise the scenario reports that it never continues.
             CORRECT.forEach(cluster::restart);
+            if (String.valueOf(e.getMessage()).contains("'pbft repair apply'")) {
+                offerPendingRepair();
+            }
         }
     }
 
+    /** Follows the planner's advice to finish a repair that it cannot replace, and that some replicas have missed. */
+    private void offerPendingRepair() {
+        CORRECT.stream()
+                .filter(cluster::isBound)
+                .flatMap(id -> cluster.replicas.get(id).acceptedRepair().stream())
+                .max(Comparator.comparingLong(file -> file.repair().resumeSeq()))
+                .ifPresent(file -> offer(file, -1));
+    }
+
     private void offer(RepairFile file, int omittedReplica) {
-        Set<Integer> accepting = new TreeSet<>();
+        Set<Integer> accepting = acceptances.computeIfAbsent(file.repair(), first -> new TreeSet<>());
         cluster.outcomeCheck.permit(file.repair(), accepting::contains);
         List<Integer> order = new ArrayList<>(List.of(0, 1, 2, 3));
         Collections.shuffle(order, random);

@@ -17,6 +17,7 @@ import io.pbft.protocol.repair.OutcomeHistory;
 import io.pbft.protocol.repair.Repair;
 import io.pbft.protocol.repair.RepairFile;
 import io.pbft.protocol.service.Service;
+import io.pbft.replica.core.admin.RepairRules;
 import io.pbft.replica.recovery.RepairEvidence;
 import io.pbft.replica.recovery.RepairPlanner;
 import io.pbft.replica.recovery.ReportedStatus;
@@ -155,6 +156,33 @@ class OutcomeSimulationTest {
         RepairFile second = new RecoveryOperator(cluster, new Random(1)).prepareOn(2, continuing, Optional.of(first));
 
         assertThat(second.repair().permittedLoss()).isEqualTo(Repair.Loss.NONE);
+    }
+
+    /** No unused sequence number remains for a replacement, so only the pending repair can resume the cluster. */
+    @Test
+    void pendingRepairAtTheEndOfTheWindowResumesTheClusterOnceItsPeersHaveIt() {
+        RepairCluster cluster = withUnconfirmedWrite();
+        OutcomeRepairs repairs = new OutcomeRepairs(cluster, new Random(1));
+        RepairFile data =
+                repairs.prepare(RepairCluster.CORRECT, -1, Repair.Loss.NONE).orElseThrow();
+        // The window itself ends at a regular checkpoint, at which no repair may end.
+        long end = RepairRules.resumeSeqMax(data.base(), cluster.genesis.parameters()) - 1;
+        Repair pending = new Repair(
+                cluster.genesis.clusterId(),
+                0,
+                0,
+                data.repair().firstDroppedSeq(),
+                end,
+                "",
+                data.repair().batches(),
+                Optional.empty());
+        assertThat(cluster.offer(2, cluster.approve(pending, data, "b", "c", "d")))
+                .isTrue();
+
+        repairs.offerPlannedRepair(new RecoveryOperator(cluster, new Random(1)), true);
+
+        cluster.runUntil("the reply", () -> !cluster.acknowledged.isEmpty());
+        assertThat(cluster.signed(1, end)).isPresent();
     }
 
     @ParameterizedTest
