@@ -23,6 +23,8 @@ import io.pbft.protocol.service.Service;
 import io.pbft.replica.VersionedService;
 import io.pbft.replica.driver.ReplayDriver;
 import io.pbft.replica.driver.StateWrite;
+import io.pbft.replica.host.schema.ServiceSchema;
+import io.pbft.replica.host.timer.TimerSchedule;
 import io.pbft.replica.server.disk.BackupFile;
 import io.pbft.replica.timer.TimerTable;
 import io.pbft.support.CliException;
@@ -86,6 +88,9 @@ public final class ExportCommand implements Callable<Integer> {
     /** Checking for a write error flushes the output, so it is not done for every line. */
     private static final int LINES_PER_ERROR_CHECK = 256;
 
+    /** The key of the entry in which a timer layer counts the bytes of its events. */
+    private static final Bytes TIMER_EVENTS_KEY = TimerTable.KEY_PREFIX.concat(Bytes.utf8("e"));
+
     @Spec
     private CommandSpec spec;
 
@@ -123,6 +128,8 @@ public final class ExportCommand implements Callable<Integer> {
 
     private long printedCount;
     private long omittedCount;
+    private boolean hasOmittedNamedKey;
+    private boolean usesReservedByte;
 
     @Override
     public Integer call() {
@@ -174,9 +181,12 @@ public final class ExportCommand implements Callable<Integer> {
                 if (entry.system() || !entry.key().startsWith(beginning)) {
                     return;
                 }
-                if (isOfOtherService(entry.key())) {
+                boolean isNamed = !Service.withoutPrefix(entry.key()).equals(entry.key());
+                if (isNamed || isOfLayerOrHost(entry)) {
+                    hasOmittedNamedKey |= isNamed;
                     omittedCount++;
                 } else {
+                    usesReservedByte |= !entry.key().isEmpty() && entry.key().get(0) == Service.NAMED;
                     try {
                         lines.append(JsonLines.formatEntry(entry.key(), entry.value()))
                                 .append(System.lineSeparator());
@@ -186,6 +196,11 @@ public final class ExportCommand implements Callable<Integer> {
                     printedCount++;
                 }
             });
+            if (usesReservedByte && hasOmittedNamedKey) {
+                risks.confirm(List.of("The export skips keys that look like those of a named service, but they may"
+                        + " belong to the key-value service, which has other keys that start with the byte 255. To"
+                        + " get all its keys, restore the backup and export from the running cluster."));
+            }
             lines.flush();
             Channels.newReader(buffer.position(0), StandardCharsets.UTF_8).transferTo(out);
         } catch (IOException e) {
@@ -205,14 +220,15 @@ public final class ExportCommand implements Callable<Integer> {
         return Path.of(Files.isWritable(Path.of(".")) ? "." : System.getProperty("java.io.tmpdir"));
     }
 
-    /**
-     * Returns whether a named service or a layer owns the key. Any other key is exported even if it starts with the reserved
-     * byte, which an embedded key-value service without named services allows.
-     */
-    private static boolean isOfOtherService(Bytes key) {
-        return !Service.withoutPrefix(key).equals(key)
-                || key.equals(VersionedService.ACTIVE_VERSION_KEY)
-                || key.startsWith(TimerTable.KEY_PREFIX);
+    /** Checks the whole key, because an embedded key-value service without named services allows any prefix. */
+    private static boolean isOfLayerOrHost(StateEntry entry) {
+        Bytes key = entry.key();
+        return key.equals(VersionedService.ACTIVE_VERSION_KEY)
+                || key.startsWith(TimerSchedule.KEY_PREFIX)
+                || key.startsWith(ServiceSchema.KEY_PREFIX)
+                || key.equals(TIMER_EVENTS_KEY)
+                || (key.startsWith(TimerTable.KEY_PREFIX)
+                        && TimerTable.owningClient(key, entry::value).isPresent());
     }
 
     private long readReplica(Consumer<StateEntry> sink) {
