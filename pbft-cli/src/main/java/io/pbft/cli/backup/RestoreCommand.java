@@ -193,6 +193,7 @@ public final class RestoreCommand implements Callable<Integer> {
                     + " all organizations. To keep the charter, found a successor with 'pbft genesis build --backup'.");
         }
         clients.ownerRisk().ifPresent(found::add);
+        clients.grantRisk().ifPresent(found::add);
         clients.quotaRisk().ifPresent(found::add);
         risks.confirm(found);
     }

@@ -12,7 +12,9 @@ import io.pbft.replica.core.replicated.SystemEntry;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.Set;
 import java.util.TreeMap;
+import java.util.TreeSet;
 import java.util.function.BiConsumer;
 import java.util.stream.Stream;
 import picocli.CommandLine.Option;
@@ -26,6 +28,9 @@ final class RestoredClients {
     /** The old clients, by the keys of their system entries. */
     private final Map<Bytes, Registration> registered = new TreeMap<>();
 
+    /** The clients that were added under a grant. */
+    private final Set<Integer> granted = new TreeSet<>();
+
     private boolean hasQuotas;
 
     private static boolean isQuota(Bytes key) {
@@ -36,6 +41,9 @@ final class RestoredClients {
     /** Receives each verified system entry of the backup, before the other methods are called. */
     void inspect(Bytes key, Bytes value) {
         hasQuotas |= isQuota(key);
+        if (SystemEntry.SHARED_QUOTA.matches(key)) {
+            granted.add(Math.toIntExact(SystemEntry.SHARED_QUOTA.suffix(key).getLong(0)));
+        }
         if (SystemEntry.REGISTRATION.matches(key)) {
             Registration old = Registration.read(new WireReader(value));
             if (!old.isAdministrator()) {
@@ -62,6 +70,20 @@ final class RestoredClients {
                         + " client:3 and may deny them access. Found a successor instead, or run 'pbft org adopt' with"
                         + " the old names and have each organization propose 'pbft key rotate' for its clients.")
                 : Optional.empty();
+    }
+
+    /** A registration cannot name services, except through a limit to operations. */
+    Optional<String> grantRisk() {
+        List<Integer> widened = registered.values().stream()
+                .filter(old -> old.active() && old.rights().operations().isEmpty())
+                .map(Registration::id)
+                .filter(granted::contains)
+                .toList();
+        return widened.isEmpty()
+                ? Optional.empty()
+                : Optional.of("A restore drops the grants, so the clients " + widened + " will be able to use every"
+                        + " service instead of those of their grant. Found a successor instead, or revoke these"
+                        + " clients and do not hand out their new keys.");
     }
 
     Optional<String> quotaRisk() {

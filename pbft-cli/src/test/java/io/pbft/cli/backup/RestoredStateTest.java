@@ -5,8 +5,15 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.pbft.checkpoint.StateView;
 import io.pbft.checkpoint.durable.LmdbStateStore;
 import io.pbft.checkpoint.tree.StateEntry;
+import io.pbft.cli.ClusterFixture;
 import io.pbft.cli.CommandRun;
 import io.pbft.crypto.Bytes;
+import io.pbft.protocol.ClusterConfig;
+import io.pbft.protocol.Rights;
+import io.pbft.protocol.membership.Registration;
+import io.pbft.protocol.wire.WireWriter;
+import io.pbft.replica.core.replicated.ClientTable;
+import io.pbft.replica.core.replicated.SystemEntry;
 import io.pbft.replica.server.NewCluster;
 import io.pbft.replica.server.ReplicaFolder;
 import io.pbft.replica.timer.TimerTable;
@@ -82,6 +89,64 @@ class RestoredStateTest {
                         .containsExactlyInAnyOrderElementsOf(timerKeys(1, "kept"));
             }
         }
+    }
+
+    /** Clients 0 and 1 were added under a grant and each have a timer. Client 1 is revoked. */
+    private CommandRun restoreWithARevokedClient(Path source, String... options) throws IOException {
+        ClusterConfig cluster = NewCluster.local(4).withClients(3).in(source);
+        try (ClusterRestorer restorer = new ClusterRestorer(source, cluster)) {
+            WireWriter revoked = new WireWriter();
+            new Registration(1, cluster.clients().get(1).publicKey(), "", Rights.ALL, false, 1).put(revoked);
+            restorer.putSystemEntry(SystemEntry.REGISTRATION.key(new byte[] {0, 0, 0, 1}), revoked.toBytes());
+            for (int client = 0; client < 2; client++) {
+                timerKeys(client, "rent").forEach(key -> put(restorer, key));
+                restorer.putSystemEntry(
+                        SystemEntry.SHARED_QUOTA.key(ClientTable.encodeLongs(client)), ClientTable.encodeLongs(0));
+            }
+            var unused = restorer.finish(0);
+        }
+        Path backup = source.resolve("backup");
+        ClusterFixture.run("backup", "--accept-risks", "--dir", source, "--id", 0, backup);
+        List<Object> words = new ArrayList<>(List.of("restore", "--config", source.resolve("cluster.json"), backup));
+        words.addAll(List.of("--dir", parent.resolve("new")));
+        words.addAll(List.of(options));
+        return CommandRun.of(words.toArray());
+    }
+
+    private List<Bytes> restoredTimerKeys() {
+        Path replica = ReplicaFolder.of(parent.resolve("new"), 3).path();
+        try (LmdbStateStore store = LmdbStateStore.open(replica, Runnable::run, failure -> {})) {
+            return store.state().scan(TimerTable.KEY_PREFIX, Bytes.EMPTY, 100).stream()
+                    .map(StateView.Entry::key)
+                    .filter(key ->
+                            TimerTable.owningClient(key, () -> Bytes.EMPTY).isPresent())
+                    .toList();
+        }
+    }
+
+    @Test
+    void timersOfARevokedClientAreCancelledByDefault(@TempDir Path source) throws IOException {
+        assertThat(restoreWithARevokedClient(source, "--accept-risks").out())
+                .contains("the old clients [1] are cancelled");
+
+        assertThat(restoredTimerKeys()).containsExactlyInAnyOrderElementsOf(timerKeys(0, "rent"));
+    }
+
+    @Test
+    void timersOfARevokedClientAreKeptOnRequest(@TempDir Path source) throws IOException {
+        assertThat(restoreWithARevokedClient(source, "--accept-risks", "--keep-timers-of=1")
+                        .exit())
+                .isZero();
+
+        assertThat(restoredTimerKeys()).containsAll(timerKeys(0, "rent")).containsAll(timerKeys(1, "rent"));
+    }
+
+    @Test
+    void activeClientThatLosesTheLimitOfItsGrantIsARisk(@TempDir Path source) throws IOException {
+        assertThat(restoreWithARevokedClient(source).err())
+                .containsPattern("Warning: .* the clients \\[0] will be able to use every service");
+
+        assertThat(parent).isEmptyDirectory();
     }
 
     @Test
