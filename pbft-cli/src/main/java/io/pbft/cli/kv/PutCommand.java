@@ -1,6 +1,7 @@
 package io.pbft.cli.kv;
 
 import com.fasterxml.jackson.databind.node.ObjectNode;
+import io.pbft.cli.support.InputFile;
 import io.pbft.cli.text.Encoding;
 import io.pbft.crypto.Bytes;
 import io.pbft.protocol.kv.KvOperation;
@@ -68,7 +69,8 @@ public final class PutCommand extends KvCommand {
             throw new IllegalArgumentException("--encoding does not apply to standard input. Pass the encoded value"
                     + " as an argument, or store the input byte for byte with --file /dev/stdin");
         }
-        try (InputStream in = file.isPresent() ? Files.newInputStream(file.get()) : System.in) {
+        boolean isFile = file.isPresent() && !InputFile.isStandardInputDevice(file.get());
+        try (InputStream in = isFile ? Files.newInputStream(file.orElseThrow()) : System.in) {
             // Read one extra byte to detect an oversized value.
             Bytes content = Bytes.wrap(in.readNBytes(KvOperation.VALUE_BYTES_MAX + 1));
             if (content.size() > KvOperation.VALUE_BYTES_MAX) {

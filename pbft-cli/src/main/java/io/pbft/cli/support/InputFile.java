@@ -18,12 +18,17 @@ public record InputFile(Path path) {
         return path.toString().equals("-");
     }
 
+    /** Opening this path again would repeat a passphrase that precedes the data, or skip the bytes buffered with it. */
+    public static boolean isStandardInputDevice(Path path) {
+        return path.toString().equals("/dev/stdin");
+    }
+
     public boolean isRegularFile() {
         return !isStandardInput() && Files.isRegularFile(path);
     }
 
     public BufferedInputStream open() throws IOException {
-        if (isStandardInput()) {
+        if (isStandardInput() || isStandardInputDevice(path)) {
             return new BufferedInputStream(System.in, BUFFER_BYTES);
         }
         if (Files.notExists(path)) {

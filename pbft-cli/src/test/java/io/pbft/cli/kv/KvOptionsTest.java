@@ -126,6 +126,23 @@ class KvOptionsTest {
     }
 
     @Test
+    void valueFollowsThePassphraseOnStandardInput() {
+        InputStream original = System.in;
+        try {
+            System.setIn(new ByteArrayInputStream("secret\nvalue".getBytes(UTF_8)));
+            run("put", "--dir", dir, "piped", "--file", "/dev/stdin", "--passphrase-file", "-");
+            assertThat(run("get", "--dir", dir, "piped")).isEqualTo("value");
+
+            System.setIn(new ByteArrayInputStream("secret\n{\"key\":\"piped\",\"value\":\"next\"}".getBytes(UTF_8)));
+            run("import", "--dir", dir, "/dev/stdin", "--passphrase-file", "-");
+            assertThat(run("get", "--dir", dir, "piped")).isEqualTo("next");
+        } finally {
+            System.setIn(original);
+            pbft("delete", "piped");
+        }
+    }
+
+    @Test
     void everyOptionTakesEffectOrIsRefused() throws IOException {
         Files.writeString(temp.resolve("IN"), "3432");
         Path receipt = temp.resolve("R");
