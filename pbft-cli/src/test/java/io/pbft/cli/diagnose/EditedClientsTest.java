@@ -20,6 +20,8 @@ import io.pbft.crypto.PublicKey;
 import io.pbft.protocol.ClusterConfig;
 import io.pbft.protocol.ConfigException;
 import io.pbft.protocol.governance.Organization;
+import io.pbft.protocol.membership.AdminOperation;
+import io.pbft.protocol.membership.AdminResult;
 import io.pbft.replica.kv.KvStateMachine;
 import io.pbft.replica.server.NewCluster;
 import io.pbft.support.text.Json;
@@ -155,6 +157,35 @@ class EditedClientsTest {
                             .hasSameSizeAs(
                                     racing.readRegistry(config.administrators().configuration())
                                             .clients()));
+        }
+    }
+
+    @Test
+    @Tag("slow")
+    void rotationBetweenTwoPagesYieldsOneVersionOfTheRegistry() {
+        startPeers();
+        replicas.awaitConnected();
+        try (AdminClient admin = AdminClient.connect(config(), adminKeys());
+                AdminConnection racing = new AdminConnection(config(), adminKeys(), Duration.ofSeconds(30)) {
+                    @Override
+                    protected <R extends AdminResult> R call(AdminOperation operation, Class<R> type) {
+                        R result = super.call(operation, type);
+                        if (!operation.equals(new AdminOperation.ListRegistrations(0))) {
+                            return result;
+                        }
+                        admin.rotateClientKey(0, key("first"));
+                        admin.rotateClientKey(1, key("second"));
+                        AdminResult.RegistrationPage all = (AdminResult.RegistrationPage) result;
+                        return type.cast(new AdminResult.RegistrationPage(
+                                all.configuration(),
+                                all.requiredApprovals(),
+                                all.registrations().subList(0, 1),
+                                true));
+                    }
+                }) {
+            RegistrySnapshot read = racing.readRegistry();
+
+            assertThat(read).isEqualTo(racing.readRegistry(read.configurationNumber()));
         }
     }
 

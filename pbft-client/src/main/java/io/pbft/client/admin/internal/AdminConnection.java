@@ -41,7 +41,6 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
-import java.util.function.IntFunction;
 import java.util.function.Supplier;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
@@ -137,7 +136,7 @@ public class AdminConnection implements AutoCloseable {
 
     /** Reads the current registry. */
     public RegistrySnapshot readRegistry() {
-        return readRegistryPages(AdminOperation.ListRegistrations::new);
+        return readRegistryPages(new AdminOperation.ListRegistrations(0));
     }
 
     /** Returns a registry with only the administrators of the local configuration, which may be outdated. */
@@ -151,20 +150,28 @@ public class AdminConnection implements AutoCloseable {
 
     /** Reads an earlier registry. The result has no entries if that number never existed. */
     public RegistrySnapshot readRegistry(long number) {
-        return readRegistryPages(from -> new AdminOperation.ListRegistrationsAt(number, from));
+        return readRegistryPages(new AdminOperation.ListRegistrationsAt(number, 0));
     }
 
-    private RegistrySnapshot readRegistryPages(IntFunction<AdminOperation> query) {
-        List<Registration> registered = new ArrayList<>();
-        AdminResult.RegistrationPage page;
-        do {
-            int from = registered.isEmpty()
-                    ? 0
-                    : registered.get(registered.size() - 1).id() + 1;
-            page = call(query.apply(from), AdminResult.RegistrationPage.class);
+    /**
+     * Reads all pages as of the configuration of the first. Only the current pages list the operators of a charter, so
+     * under a charter, an entry of a later page can be newer than the returned number, but never older.
+     */
+    private RegistrySnapshot readRegistryPages(AdminOperation first) {
+        boolean listsOperators = cluster.charter().exists() && first instanceof AdminOperation.ListRegistrations;
+        AdminResult.RegistrationPage page = call(first, AdminResult.RegistrationPage.class);
+        long number = page.configuration();
+        List<Registration> registered = new ArrayList<>(page.registrations());
+        while (page.hasMore()) {
+            int from = registered.getLast().id() + 1;
+            page = call(
+                    listsOperators
+                            ? new AdminOperation.ListRegistrations(from)
+                            : new AdminOperation.ListRegistrationsAt(number, from),
+                    AdminResult.RegistrationPage.class);
             registered.addAll(page.registrations());
-        } while (page.hasMore());
-        return new RegistrySnapshot(page.configuration(), page.requiredApprovals(), registered);
+        }
+        return new RegistrySnapshot(number, page.requiredApprovals(), registered);
     }
 
     /** Returns the signed change that created a configuration, as a {@code ReadChangeProof} or a {@code PlanProof}. */
@@ -374,8 +381,7 @@ public class AdminConnection implements AutoCloseable {
             // Replicas execute a request only if its sender's key was current at the start of the batch.
             return signers;
         }
-        List<PublicKey> registered = readRegistryPages(
-                        from -> new AdminOperation.ListRegistrations(Math.max(from, Administrators.FIRST_ID)))
+        List<PublicKey> registered = readRegistryPages(new AdminOperation.ListRegistrations(Administrators.FIRST_ID))
                 .administratorKeys();
         return signers.stream()
                 .filter(signer -> registered.contains(signer.publicKey()))
