@@ -2,11 +2,18 @@ package io.pbft.cli.diagnose;
 
 import io.pbft.checkpoint.journal.SegmentJournal;
 import io.pbft.cli.support.RiskOptions;
+import io.pbft.crypto.io.DurableFiles;
 import io.pbft.replica.server.ReplicaFolder;
 import io.pbft.replica.server.files.CopyDetector;
 import io.pbft.support.CliException;
 import io.pbft.support.Exit;
+import io.pbft.support.text.Phrases;
+import java.io.IOException;
 import java.io.PrintWriter;
+import java.nio.channels.FileChannel;
+import java.nio.file.DirectoryStream;
+import java.nio.file.Files;
+import java.nio.file.LinkOption;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.concurrent.Callable;
@@ -51,7 +58,7 @@ public final class ConfirmMoveCommand implements Callable<Integer> {
                         + " again, it can vote twice and undo acknowledged writes. Continue only if you copied the"
                         + " directory after the replica's last stop.")
                 .toList());
-        copies.forEach(copy -> detector(copy).recordAsOriginal());
+        copies.forEach(ConfirmMoveCommand::confirm);
         PrintWriter out = spec.commandLine().getOut();
         for (Path directory : directories) {
             out.println(
@@ -61,6 +68,36 @@ public final class ConfirmMoveCommand implements Callable<Integer> {
         }
         out.flush();
         return Exit.OK;
+    }
+
+    /** Syncs the copy first, because a power cut could truncate its journal, which looks like a torn write. */
+    private static void confirm(Path copy) {
+        try {
+            sync(copy);
+            DurableFiles.syncDirectory(copy.toRealPath().resolve("..").normalize());
+        } catch (IOException e) {
+            throw CliException.usage(
+                    "cannot confirm the move, because " + copy + " cannot be synced to its disk: "
+                            + Phrases.describeFileError(e) + ". Keep the original, and check the new disk",
+                    e);
+        }
+        detector(copy).recordAsOriginal();
+    }
+
+    /** Skips links to files, whose targets were not copied, and unreadable entries such as {@code lost+found}. */
+    private static void sync(Path path) throws IOException {
+        if (Files.isReadable(path) && Files.isDirectory(path)) {
+            try (DirectoryStream<Path> entries = Files.newDirectoryStream(path)) {
+                for (Path entry : entries) {
+                    sync(entry);
+                }
+            }
+            DurableFiles.syncDirectory(path);
+        } else if (Files.isReadable(path) && Files.isRegularFile(path, LinkOption.NOFOLLOW_LINKS)) {
+            try (FileChannel file = FileChannel.open(path)) {
+                file.force(true);
+            }
+        }
     }
 
     private static CopyDetector detector(Path directory) {

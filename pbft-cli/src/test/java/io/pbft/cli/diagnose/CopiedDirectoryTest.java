@@ -7,7 +7,9 @@ import static org.junit.jupiter.api.Assumptions.assumeTrue;
 import io.pbft.checkpoint.StorageFailure;
 import io.pbft.checkpoint.io.Directories;
 import io.pbft.checkpoint.journal.SegmentJournal;
+import io.pbft.cli.ClusterFixture;
 import io.pbft.cli.CommandRun;
+import io.pbft.cli.Fsyncs;
 import io.pbft.cli.support.Failures;
 import io.pbft.replica.kv.KvStateMachine;
 import io.pbft.replica.server.NewCluster;
@@ -22,9 +24,11 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.StandardCopyOption;
 import java.nio.file.attribute.FileTime;
+import java.util.List;
 import java.util.Set;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
@@ -110,6 +114,22 @@ class CopiedDirectoryTest {
 
         restoreFromFileBackup();
         assertRefused();
+    }
+
+    @Test
+    @Tag("slow")
+    void copyIsDurableBeforeItsMoveIsConfirmed() throws Exception {
+        restoreFromFileBackup();
+        List<Path> copied;
+        try (Stream<Path> files = Files.walk(data)) {
+            copied = files.filter(file -> Files.isRegularFile(file) || Files.isDirectory(file))
+                    .toList();
+        }
+
+        List<Path> synced = Fsyncs.during(() -> ClusterFixture.run("confirm-move", "--accept-risks", data));
+
+        // The last two calls make the new record durable.
+        assertThat(synced.subList(0, synced.size() - 2)).containsAll(copied).contains(dir);
     }
 
     @Test
