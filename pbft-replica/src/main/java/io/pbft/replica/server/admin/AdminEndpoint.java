@@ -202,7 +202,12 @@ public final class AdminEndpoint implements AutoCloseable {
 
     @Override
     public void close() {
+        // HttpServer.stop would discard the caller's interrupt.
+        boolean interrupted = Thread.interrupted();
         servers.forEach(server -> server.stop(0));
+        if (interrupted) {
+            Thread.currentThread().interrupt();
+        }
         executor.close();
         try {
             Files.deleteIfExists(addressFile);
