@@ -7,12 +7,12 @@
     <version>1</version>
   </parent>
   <artifactId>pbft-consumer-zookeeper</artifactId>
-  <description>The pbft client and ZooKeeper's client, which brings Netty 4.1</description>
+  <description>The pbft client and the client of ZooKeeper 3.9, which brings Netty 4.1</description>
 
   <dependencies>
     <!-- In this order, Maven selects ZooKeeper's Netty 4.1 but pbft's epoll classes from Netty 4.2. -->
     <dependency><groupId>io.pbft</groupId><artifactId>pbft-client</artifactId><version>${revision}</version></dependency>
-    <dependency><groupId>org.apache.zookeeper</groupId><artifactId>zookeeper</artifactId><version>3.10.0</version></dependency>
+    <dependency><groupId>org.apache.zookeeper</groupId><artifactId>zookeeper</artifactId><version>3.9.6</version></dependency>
     <dependency><groupId>io.pbft</groupId><artifactId>pbft-testing</artifactId><version>${revision}</version><scope>test</scope></dependency>
     <dependency><groupId>io.pbft</groupId><artifactId>pbft-zookeeper</artifactId><version>${revision}</version><scope>test</scope></dependency>
   </dependencies>

@@ -77,9 +77,11 @@ final class Sockets {
     @SuppressWarnings("deprecation") // Their replacement, MultiThreadIoEventLoopGroup, is missing from Netty 4.1.
     static EventLoopGroup newEventLoopGroup(int count, String name) {
         ThreadFactory threads = new DefaultThreadFactory(name, true);
-        return USE_EPOLL
-                ? new io.netty.channel.epoll.EpollEventLoopGroup(count, threads)
-                : new io.netty.channel.nio.NioEventLoopGroup(count, threads);
+        // For a conditional expression, javac would name their common superclass, which the verifier then loads.
+        if (USE_EPOLL) {
+            return new io.netty.channel.epoll.EpollEventLoopGroup(count, threads);
+        }
+        return new io.netty.channel.nio.NioEventLoopGroup(count, threads);
     }
 
     /**
