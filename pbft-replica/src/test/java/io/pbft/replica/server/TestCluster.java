@@ -179,7 +179,7 @@ public final class TestCluster implements AutoCloseable {
                     long same = mine.values().stream()
                             .filter(other -> other.leaf().equals(item.leaf()))
                             .count();
-                    if (same >= config.quorum().weak()) {
+                    if (same >= config.quorum().weak() && item.result().isPresent()) {
                         return item.result().orElseThrow();
                     }
                 }
