@@ -39,7 +39,7 @@ class LauncherOptionsTest {
             List.of("JAVA_TOOL_OPTIONS", "JDK_JAVA_OPTIONS", "PBFT_JAVA_OPTS", "_JAVA_OPTIONS");
     private static final Pattern TESTED_VERSION = Pattern.compile("JAVA_VERSION=\"25[.\"]");
 
-    private enum Outcome {
+    enum Outcome {
         STARTS,
         MISSPELLED,
         FAILS
@@ -49,7 +49,7 @@ class LauncherOptionsTest {
      * @param setting the JVM flag or system property that the command prints
      * @param message text that the JVM prints, and that the launcher must send to standard error
      */
-    private record Case(String command, String options, Outcome outcome, String setting, String message) {}
+    record Case(String command, String options, Outcome outcome, String setting, String message) {}
 
     private static final List<Case> CASES = List.of(
             new Case("get", "-XX:+UseG1GC -XX:TieredStopAtLevel=3", Outcome.STARTS, "TieredStopAtLevel", ""),

@@ -142,7 +142,7 @@ class RestoredCountersTest {
     }
 
     private static List<Bytes> treeKeys(UnaryOperator<Bytes> replica) {
-        replica.apply(toTree(new TreeRequest.Beat(1, 0)));
+        var _ = replica.apply(toTree(new TreeRequest.Beat(1, 0)));
         return TreeResult.Page.decode(replica.apply(toTree(new TreeRequest.Entries(Bytes.EMPTY)))).entries().stream()
                 .map(StateView.Entry::key)
                 .toList();

@@ -119,8 +119,8 @@ class DivergedJarTest {
         replicas.stopAll();
 
         List<Integer> ids = new ArrayList<>(List.of(0, 1));
-        JsonNode key = onlyDifference(
-                () -> ClusterFixture.run("inspect", "--dir", dir, "--id", ids.remove(0), "--entries", 2 * interval));
+        JsonNode key = onlyDifference(() ->
+                ClusterFixture.run("inspect", "--dir", dir, "--id", ids.removeFirst(), "--entries", 2 * interval));
         assertThat(key.toString()).contains("\"service\":\"echo\",\"key\":\"order\"");
         assertThat(CommandRun.of("inspect", "--dir", dir, "--id", 0, "--entries", 1)
                         .err())

@@ -295,6 +295,7 @@ public final class Runaway implements ServiceProvider, StateMachine {
     }
 
     /** Uses every kind of work that differs between replicas. The stride changes the number of comparisons. */
+    @SuppressWarnings("BoxingComparator") // The tests count the steps of this code.
     private void heavy(int stride, StateView state) {
         List<Row> rows = new ArrayList<>();
         for (int i = 0; i < 1_000; i++) {
