@@ -248,7 +248,11 @@ public final class LmdbEnvironment implements AutoCloseable {
 
     public Dbi<ByteBuffer> database(String name) {
         try {
-            return env.dbiBuilder().name(name).defaultComparator().flags(DbiFlags.MDB_CREATE).open();
+            return env.dbiBuilder()
+                    .name(name)
+                    .defaultComparator()
+                    .flags(DbiFlags.MDB_CREATE)
+                    .open();
         } catch (LmdbException e) {
             throw failure("cannot be opened", displayName, directory, e);
         }
