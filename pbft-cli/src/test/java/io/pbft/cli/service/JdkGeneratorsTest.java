@@ -36,7 +36,7 @@ class JdkGeneratorsTest {
                 .toList();
     }
 
-    /** The values are those that a jar of level 5 computed on Java 17, where earlier jars found only three generators. */
+    /** A jar of level 5 computed these values on Java 17. On that JDK, earlier jars found only three generators. */
     @ParameterizedTest
     @ValueSource(ints = {4, 5, 7})
     void jarFindsAllGeneratorsWithTheValuesOfJava17(int level, @TempDir Path temp) throws IOException {
