@@ -136,6 +136,11 @@ final class ChangedConsortium implements AutoCloseable {
         return List.of("--id", ORGS.indexOf(org), "--agent-dir", orgs.home(org).resolve("agent"));
     }
 
+    /** Lets {@link #pass} accept the risks of a proposal if the command that created it did. */
+    void recordAcceptance(Path proposal, String command) {
+        orgs.recordAcceptance(proposal, command);
+    }
+
     /** Approves and submits a proposal, and returns the output of the submission. */
     String pass(Path proposal) throws Exception {
         for (String approver : APPROVERS) {

@@ -210,7 +210,7 @@ final class Consortium implements AutoCloseable {
     }
 
     /** The approvers and the submitter accept the risks of a file only if the command that created it did. */
-    private void recordAcceptance(Path file, String command) {
+    void recordAcceptance(Path file, String command) {
         if (command.contains(ACCEPT_RISKS)) {
             acceptedFiles.add(file);
         }

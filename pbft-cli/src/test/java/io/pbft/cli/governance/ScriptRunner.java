@@ -89,6 +89,9 @@ final class ScriptRunner implements AutoCloseable {
             return new CommandRun(
                     server.handle().isAlive() ? 0 : server.result().exit(), "", server.err());
         }
+        if (words.contains("--propose")) {
+            cluster.recordAcceptance(Path.of(words.get(words.indexOf("--propose") + 1)), step.text());
+        }
         int redirect = words.indexOf(">");
         Path output = redirect < 0 ? scratch.resolve("output") : Path.of(words.remove(redirect + 1));
         words.remove(">");

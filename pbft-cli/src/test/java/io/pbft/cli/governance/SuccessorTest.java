@@ -173,7 +173,7 @@ class SuccessorTest {
     void successorChangesItsReplicasAndIsContinuedFromAStoppedReplica() throws Exception {
         layer = Timers::over;
         found();
-        StringBuilder enableRecovery = new StringBuilder("recover enable --period 1s");
+        StringBuilder enableRecovery = new StringBuilder("recover enable --accept-risks --period 1s");
         for (int id = 0; id < OWNERS.size(); id++) {
             enableRecovery.append(" --agent=" + id + "="
                     + (id == 3
@@ -185,13 +185,13 @@ class SuccessorTest {
         startAll();
         pass("service activate " + jar);
         pass("ledger budget 1GiB");
-        pass("client add --public-key " + orgs.run("acme1", "key generate"));
+        pass("client add --accept-risks --public-key " + orgs.run("acme1", "key generate"));
         orgs.run("acme1", "key install client-2");
         call(Timer.SERVICE.encode(new Timer.Set("rent", Duration.ofDays(1), Bytes.utf8("pay"))));
         long revision = etcdRevision();
         long zxid = zxid();
-        Path addition = pass("member add --org birch --host 127.0.0.1 --port " + ports.next() + " --public-key "
-                + orgs.run("birch1", "key generate"));
+        Path addition = pass("member add --accept-risks --org birch --host 127.0.0.1 --port " + ports.next()
+                + " --public-key " + orgs.run("birch1", "key generate"));
         orgs.run("birch1", "org join", addition);
         start(4);
         assertThat(orgs.run("acme1", "member wait")).contains("[0, 1, 2, 3, 4]");
@@ -207,7 +207,7 @@ class SuccessorTest {
         replicas.stopAll();
 
         backup = orgs.newMail();
-        orgs.run("acme1", "backup --id 0", backup);
+        orgs.run("acme1", "backup --accept-risks --id 0", backup);
         Path oldLedger = ledger();
         oldGenesis = genesis;
         generation++;

@@ -197,7 +197,9 @@ class UnreproducibleOutcomeTest {
             Files.copy(orgs.dir(org).resolve("approval/key.pem"), approval.resolve("key.pem"));
         }
         List<String> sources = List.of("--backup=" + stopped, "--predecessor-genesis=" + genesis);
-        Path next = found("2", sources, sources, sources.subList(0, 1));
+        // One backup has fewer than a quorum's journals.
+        List<String> approve = List.of("--accept-risks", sources.get(0), sources.get(1));
+        Path next = found("2", sources, approve, sources.subList(0, 1));
         try (PbftClient client = connect(next)) {
             client.call(echo("fixed"));
             assertThat(client.query(echo("journaled"), ReadMode.FAST_RESULT_ONLY)

@@ -347,8 +347,7 @@ class RepairCommandTest {
         Digest root = keptState(repair).root();
         run("repair", "prepare", "--dir", dir, "--id", 3, repair);
         assertThat(keptState(repair).root()).isEqualTo(root);
-        apply(3, approve());
-        completeRepair();
+        completeRepairOnAllReplicas();
     }
 
     @Test
@@ -374,8 +373,7 @@ class RepairCommandTest {
 
         run("repair", "prepare", "--dir", dir, repair);
         assertThat(prepared().firstDroppedSeq()).isEqualTo(lastJournaled(0, JournalEntry.Kind.OUTCOME));
-        apply(3, approve());
-        completeRepair();
+        completeRepairOnAllReplicas();
     }
 
     @Test
@@ -401,8 +399,7 @@ class RepairCommandTest {
         replicas.stop(0);
         run("repair", "prepare", "--dir", dir, "--id", 0, repair);
         assertThat(prepared().firstDroppedSeq()).isEqualTo(seq);
-        apply(3, approve());
-        completeRepair();
+        completeRepairOnAllReplicas();
     }
 
     @Test
@@ -442,8 +439,18 @@ class RepairCommandTest {
                 .reduce(0, Math::max);
     }
 
+    /** Approves only once, because a review warns about a replica that has already signed the repaired state. */
+    private void completeRepairOnAllReplicas() throws IOException {
+        Path approval = approve();
+        apply(3, approval);
+        completeRepair(approval);
+    }
+
     private void completeRepair(String... options) throws IOException {
-        Path approval = approve(options);
+        completeRepair(approve(options));
+    }
+
+    private void completeRepair(Path approval) {
         IntStream.range(0, 3).forEach(id -> apply(id, approval));
         assertThat(run("get", "--dir", dir, "--timeout", PbftProcess.TIMEOUT_SECONDS, "acknowledged"))
                 .isEqualTo("kept");
