@@ -194,7 +194,8 @@ final class RangeResponse implements HttpResponse.BodyHandler<Void>, HttpRespons
         Matcher endpoint = Pattern.compile("<Endpoint>([\\w.:-]+)</Endpoint>").matcher(text);
         String credentials = !credential.equals(HttpCredential.NONE)
                 ? ". Check the credentials for this URL"
-                : ". If the server needs credentials, list this URL in PBFT_LEDGER_CREDENTIALS_FILE";
+                : ". If the server needs credentials, add a line such as 'URL bearer TOKEN' to"
+                        + " PBFT_LEDGER_CREDENTIALS or the file in PBFT_LEDGER_CREDENTIALS_FILE";
         return "HTTP status " + status
                 + (reason.isEmpty() ? "" : ": \"" + reason + "\"")
                 + (endpoint.find() ? ". Use the bucket's endpoint " + printable(endpoint.group(1)) : "")

@@ -210,6 +210,16 @@ class HttpLedgerSourceTest {
     }
 
     @Test
+    void errorForAMissingCredentialShowsTheLineToAdd() {
+        String url = "http://127.0.0.1:" + server.getAddress().getPort() + "/ledger";
+        HttpLedgerSource anonymous =
+                new HttpLedgerSource(url, base -> () -> HttpCredential.NONE, HttpLedgerSource.TIMEOUT);
+
+        assertThatThrownBy(() -> LedgerReader.await(anonymous.read("secret", 0, 8)))
+                .hasMessageContainingAll("HTTP status 401", "URL bearer TOKEN", "PBFT_LEDGER_CREDENTIALS_FILE");
+    }
+
+    @Test
     void errorsNeverContainCredentials() {
         assertThatThrownBy(() -> read("secret", 0, 8, HttpLedgerSource.TIMEOUT))
                 .hasMessageEndingWith("HTTP status 401: \"bad: Basic *** ***\". Check the credentials for this URL");
