@@ -11,16 +11,21 @@ import io.pbft.protocol.membership.ServiceCondition;
 import io.pbft.protocol.membership.ServiceReport;
 import io.pbft.protocol.membership.ServiceReport.Entry;
 import io.pbft.protocol.service.JarVersion;
+import io.pbft.protocol.service.Service;
+import io.pbft.protocol.service.Timer;
 import io.pbft.replica.VersionedService;
 import io.pbft.replica.core.replicated.StoredSettings;
 import io.pbft.replica.host.PinnedServices;
 import io.pbft.replica.host.limits.EmbeddedCode;
+import io.pbft.replica.host.schema.ServiceSchema;
 import io.pbft.replica.host.timer.FailedTimers;
 import io.pbft.replica.host.timer.TimerHold;
+import io.pbft.replica.host.timer.TimerSchedule;
 import io.pbft.replica.server.config.JarServices;
 import io.pbft.replica.server.config.ServiceBuild;
 import io.pbft.replica.service.Services;
 import io.pbft.replica.table.DuplicateKeys;
+import io.pbft.replica.table.TableChanges;
 import io.pbft.replica.table.TableProgress;
 import java.time.zone.ZoneRulesProvider;
 import java.util.ArrayList;
@@ -130,7 +135,7 @@ public final class ServiceReporter {
             for (JarVersion jar : pinned) {
                 JarRules rules = stored.rules().get(jar.service());
                 boolean isEarlier = stored.jars().contains(jar) && (rules == null || !rules.has(Feature.JAR_LEVELS));
-                if (!jar.isRetired() && !isEarlier) {
+                if (!jar.isRetired() && !isEarlier && hasTables(store.state(), jar.service())) {
                     TableProgress.read(store.state(), jar.service()).forEach(table -> addTable(table, found));
                     DuplicateKeys.count(store.state(), jar.service())
                             .forEach((table, count) -> found.add(new ServiceCondition(
@@ -145,6 +150,20 @@ public final class ServiceReporter {
             // The status must not halt the replica, because a corrupt record can be refetched.
             LOG.debug("Cannot read the conditions of the services", e);
         }
+    }
+
+    /**
+     * Returns whether the last activation listed a table, or is still dropping one. Otherwise clients may have chosen
+     * the keys of a table's entries, with which they could forge conditions and keep the core's thread reading values.
+     */
+    private static boolean hasTables(State state, String service) {
+        Timer.Standing work = new TimerSchedule(state)
+                .within(Service.prefix(service).concat(TableChanges.ROUTE))
+                .status(TableChanges.TIMER_NAME);
+        return !work.equals(Timer.Standing.NONE)
+                || ServiceSchema.read(state, service)
+                        .filter(schema -> !schema.tables().isEmpty())
+                        .isPresent();
     }
 
     private void addTable(TableProgress table, List<ServiceCondition> found) {

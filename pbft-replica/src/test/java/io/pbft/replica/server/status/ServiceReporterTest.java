@@ -12,23 +12,61 @@ import io.pbft.protocol.membership.ServiceCondition;
 import io.pbft.protocol.membership.ServiceReport.Entry;
 import io.pbft.protocol.service.JarVersion;
 import io.pbft.protocol.service.Service;
+import io.pbft.protocol.service.TypeSchema;
 import io.pbft.replica.Releases;
 import io.pbft.replica.VersionedService;
+import io.pbft.replica.host.schema.ServiceSchema;
+import io.pbft.replica.host.timer.TimerSchedule;
 import io.pbft.replica.kv.KvStateMachine;
 import io.pbft.replica.server.config.JarServices;
 import io.pbft.replica.service.JarStore;
 import io.pbft.replica.service.PinnedJar;
 import io.pbft.replica.service.Services;
+import io.pbft.replica.table.TableChanges;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
+import java.util.TreeMap;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.atomic.AtomicLong;
+import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
 
 class ServiceReporterTest {
+    private static MemoryStateStore storeAfterActivation(String service, String... tables) {
+        MemoryStateStore store = new MemoryStateStore(new MemoryStateStore.Disk());
+        Map<String, Map<Integer, TypeSchema>> types = new TreeMap<>();
+        Stream.of(tables).forEach(table -> types.put(table, Map.of()));
+        new ServiceSchema(0, types, Optional.empty()).write(store.state(), service);
+        return store;
+    }
+
+    /** Clients may choose the keys of such a service, and could make every refresh read gigabytes of values. */
+    @Test
+    void keysOfAServiceWithoutTablesCountOnlyWhileItDropsOne() {
+        MemoryStateStore store = storeAfterActivation("bank");
+        Bytes bank = Service.prefix("bank");
+        store.state().put(bank.concat(Bytes.utf8("_work#rows#")), Bytes.fromHex("440000000000000007"));
+        store.state().put(bank.concat(Bytes.utf8("_duplicate#rows#due#monday#")), Bytes.EMPTY);
+        List<JarVersion> pinned = List.of(new JarVersion("bank", 2, Digest.of(bank)));
+        ServiceReporter reporter = new ServiceReporter(JarServices.of(new KvStateMachine()));
+
+        reporter.readConditions(store, pinned);
+        assertThat(reporter.report(pinned, Map.of(), FeatureLevel.NEWEST).conditions())
+                .isEmpty();
+
+        new TimerSchedule(store.state())
+                .within(bank.concat(TableChanges.ROUTE))
+                .set(TableChanges.TIMER_NAME, 0, Bytes.EMPTY);
+        reporter.readConditions(store, pinned);
+        assertThat(reporter.report(pinned, Map.of(), FeatureLevel.NEWEST).conditions())
+                .extracting(ServiceCondition::kind)
+                .contains("dropping");
+    }
+
     @Test
     void tableChangeIsReportedWithoutTheKeysOfItsFailedRows() {
-        MemoryStateStore store = new MemoryStateStore(new MemoryStateStore.Disk());
+        MemoryStateStore store = storeAfterActivation("bank", "rows");
         Bytes bank = Service.prefix("bank");
         store.state().put(bank.concat(Bytes.utf8("_work#rows#")), Bytes.fromHex("430000000000000007"));
         store.state().put(bank.concat(Bytes.utf8("_failed#rows##alice#")), Bytes.utf8("alice: invalid"));
@@ -50,7 +88,7 @@ class ServiceReporterTest {
 
     @Test
     void oneSlowReadDoesNotFreezeTheProgress() {
-        MemoryStateStore store = new MemoryStateStore(new MemoryStateStore.Disk());
+        MemoryStateStore store = storeAfterActivation("bank", "rows");
         Bytes pass = Service.prefix("bank").concat(Bytes.utf8("_work#rows#"));
         List<JarVersion> pinned = List.of(new JarVersion("bank", 2, Digest.of(pass)));
         ServiceReporter reporter = new ServiceReporter(JarServices.of(new KvStateMachine()));
@@ -75,7 +113,7 @@ class ServiceReporterTest {
         });
         ServiceReporter reporter = new ServiceReporter(JarServices.of(
                 Services.of(new KvStateMachine()).withJars(JarStore.of().add(slow))));
-        MemoryStateStore store = new MemoryStateStore(new MemoryStateStore.Disk());
+        MemoryStateStore store = storeAfterActivation("slow", "rows");
         List<JarVersion> pinned = List.of(slow.version());
         assertThat(reporter.refresh(store, pinned, Map.of(), nanos::get)).isEqualTo(8_000);
 
