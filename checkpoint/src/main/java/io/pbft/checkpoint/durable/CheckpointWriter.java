@@ -17,6 +17,7 @@ import java.util.Comparator;
 import java.util.List;
 import java.util.Objects;
 import java.util.function.Consumer;
+import java.util.function.LongPredicate;
 import org.jspecify.annotations.Nullable;
 import org.lmdbjava.Txn;
 
@@ -72,11 +73,18 @@ final class CheckpointWriter {
      *
      * @param changes changes with distinct keys, which this method sorts
      * @param firstKept the checkpoints before this sequence number are discarded
+     * @param isDiscarded selects further checkpoints to discard. They would otherwise pile up after an old one that a
+     *     peer keeps fetching, and slow down every write and lookup
      * @param onCorrupt receives corrupt records that the checkpoint did not need
      */
-    Digest write(long seq, List<Change> changes, long firstKept, Consumer<CorruptRecord> onCorrupt) {
+    Digest write(
+            long seq,
+            List<Change> changes,
+            long firstKept,
+            LongPredicate isDiscarded,
+            Consumer<CorruptRecord> onCorrupt) {
         Change.sortInTreeOrder(changes);
-        return new PendingWrite(seq, changes, firstKept, onCorrupt).run();
+        return new PendingWrite(seq, changes, firstKept, isDiscarded, onCorrupt).run();
     }
 
     /** The writing of one checkpoint. */
@@ -84,6 +92,7 @@ final class CheckpointWriter {
         private final long seq;
         private final List<Change> changes;
         private final long firstRetainedSeq;
+        private final LongPredicate isDiscarded;
         private final Consumer<CorruptRecord> onCorrupt;
         private final long changedBytes;
         private int attempts;
@@ -93,10 +102,16 @@ final class CheckpointWriter {
         private long liveBytesAdded;
         private @Nullable StoredCheckpoints nextCheckpoints;
 
-        PendingWrite(long seq, List<Change> changes, long firstRetainedSeq, Consumer<CorruptRecord> onCorrupt) {
+        PendingWrite(
+                long seq,
+                List<Change> changes,
+                long firstRetainedSeq,
+                LongPredicate isDiscarded,
+                Consumer<CorruptRecord> onCorrupt) {
             this.seq = seq;
             this.changes = changes;
             this.firstRetainedSeq = firstRetainedSeq;
+            this.isDiscarded = isDiscarded;
             this.onCorrupt = onCorrupt;
             this.changedBytes = changes.stream()
                     .mapToLong(change -> NODE_BYTES_PER_CHANGE + change.sizeBytes())
@@ -171,7 +186,7 @@ final class CheckpointWriter {
         }
 
         private StoredCheckpoints updateTree(SplitTransaction parts, boolean cleans) {
-            StoredCheckpoints retained = tables.checkpoints(parts.txn());
+            StoredCheckpoints retained = tables.checkpoints(parts.txn()).without(isDiscarded);
             StoredCheckpoint before = retained.current();
             CleaningPolicy cleaning = cleans
                     ? tables.nodeLog()

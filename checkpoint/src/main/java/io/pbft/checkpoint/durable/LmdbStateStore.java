@@ -38,6 +38,7 @@ import java.util.concurrent.locks.ReentrantLock;
 import java.util.function.BiPredicate;
 import java.util.function.BooleanSupplier;
 import java.util.function.Consumer;
+import java.util.function.LongPredicate;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 import org.lmdbjava.LmdbException;
@@ -432,12 +433,13 @@ public final class LmdbStateStore implements StateStore {
             changes.add(new Change(StateTree.SYSTEM_KEYSPACE, key, value.orElse(null)));
         });
         long first = retainedCheckpoints.oldestSeq();
+        LongPredicate isDiscarded = retainedCheckpoints.discarded();
         lastCheckpointSeq = seq;
         checkpointsInFlight++;
         writer.submit(() -> {
             List<CorruptRecordId> corrupt = new ArrayList<>();
-            Digest root =
-                    checkpointWriter.write(seq, changes, first, record -> corrupt.add(CorruptRecordId.of(record)));
+            Digest root = checkpointWriter.write(
+                    seq, changes, first, isDiscarded, record -> corrupt.add(CorruptRecordId.of(record)));
             currentReader.refresh();
             env.clearStaleReaders();
             callbackExecutor.execute(() -> {

@@ -8,6 +8,7 @@ import java.nio.ByteBuffer;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
+import java.util.function.LongPredicate;
 import java.util.function.UnaryOperator;
 import org.jspecify.annotations.Nullable;
 
@@ -63,6 +64,13 @@ record StoredCheckpoints(List<StoredCheckpoint> all) {
             }
         }
         return this;
+    }
+
+    /** Drops the versions with the selected sequence numbers, except for the current one. */
+    StoredCheckpoints without(LongPredicate isDiscarded) {
+        List<StoredCheckpoint> remaining = new ArrayList<>(all);
+        remaining.subList(0, all.size() - 1).removeIf(version -> isDiscarded.test(version.seq()));
+        return new StoredCheckpoints(remaining);
     }
 
     /** Returns the latest version of a checkpoint, or null. */

@@ -6,6 +6,7 @@ import java.util.Iterator;
 import java.util.Set;
 import java.util.TreeMap;
 import java.util.TreeSet;
+import java.util.function.LongPredicate;
 
 /**
  * The checkpoint retention policy of all stores. A retained checkpoint can be served to peers and rolled back to. The
@@ -82,6 +83,16 @@ public final class RetainedCheckpoints {
     /** Returns the oldest checkpoint that must remain on disk. */
     public long oldestSeq() {
         return seqs.first();
+    }
+
+    /**
+     * Returns a snapshot that selects the discarded checkpoints, including those after {@link #oldestSeq}. It never
+     * selects one that is still being written.
+     */
+    public LongPredicate discarded() {
+        Set<Long> retained = Set.copyOf(seqs);
+        long endSeq = Math.min(stableSeq, seqs.last());
+        return seq -> seq < endSeq && !retained.contains(seq);
     }
 
     /** Records the checkpoints that remain after a fetched state was installed. */

@@ -64,7 +64,7 @@ class BlockSweepTest {
                     random.nextInt(100) < deletePercent ? null : value));
         });
         seq++;
-        writer.write(seq, changes, seq - 2, corrupt -> {
+        writer.write(seq, changes, seq - 2, _ -> false, corrupt -> {
             throw corrupt;
         });
     }

@@ -30,6 +30,7 @@ import java.util.Random;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.LinkedBlockingQueue;
+import java.util.stream.LongStream;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
@@ -101,6 +102,24 @@ public class LmdbStateStoreTest extends StateStoreContract {
             assertThat(affordable).startsWith(true, true).endsWith(false);
             assertThat(store.canAffordToRetain(4)).isTrue();
             assertThat(store.canAffordToRetain(5)).isFalse();
+        }
+    }
+
+    /** A faulty peer can fetch one checkpoint for hours, and each write and lookup reads the list of checkpoints. */
+    @Test
+    void checkpointsBetweenAServedOneAndTheStableOneAreDeleted() {
+        try (LmdbStateStore store = open()) {
+            for (long seq = 1; seq <= 12; seq++) {
+                store.state().put(utf8("k"), utf8("v" + seq));
+                store.takeCheckpoint(seq, Map.of(), root -> {});
+                settle();
+                store.markStable(Math.min(seq, 9), Set.of(1L, 4L));
+            }
+        }
+        try (LmdbStateStore store = open()) {
+            assertThat(LongStream.rangeClosed(1, 12).filter(store::hasCheckpoint))
+                    .containsExactly(1L, 4L, 9L, 10L, 11L, 12L);
+            assertThat(store.node(1, Bytes.EMPTY)).isPresent();
         }
     }
 

@@ -66,10 +66,10 @@ class SpaceReclaimerTest {
                 deletions.add(new Change(StateTree.APPLICATION_KEYSPACE, key, null));
             }
         }
-        writer.write(1, additions, 0, corrupt -> {
+        writer.write(1, additions, 0, _ -> false, corrupt -> {
             throw corrupt;
         });
-        writer.write(2, deletions, 1, corrupt -> {
+        writer.write(2, deletions, 1, _ -> false, corrupt -> {
             throw corrupt;
         });
     }
