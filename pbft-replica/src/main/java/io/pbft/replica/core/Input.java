@@ -170,7 +170,7 @@ public sealed interface Input {
         public static final int RESPONSE_MAX = 64;
     }
 
-    /** A state transfer has computed its target and is writing it, so a later target would only delay its end. */
+    /** A state transfer has computed its target and is writing it. The core lets it end or sets a later target. */
     record TransferFinishing() implements Input {}
 
     /**

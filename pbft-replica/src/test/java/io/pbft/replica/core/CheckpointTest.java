@@ -345,6 +345,24 @@ class CheckpointTest {
     }
 
     @Test
+    void replayEndsOnlyAtATargetFromWhichTheReplicaCanCatchUp() {
+        world.link = letter -> letter.to() != 3;
+        world.holdSnapshots = true;
+        world.receive(3, 2, new StableProof(world.checkpointCertificate(16, Digest.ZERO)));
+        world.tick(1);
+
+        world.receive(3, 2, new StableProof(world.checkpointCertificate(24, Digest.ZERO)));
+        world.step(3, new Input.TransferFinishing());
+        assertThat(world.node(3).installing.orElseThrow().seq())
+                .as("the peers still have the decisions after the target")
+                .isEqualTo(16);
+
+        world.receive(3, 2, new StableProof(world.checkpointCertificate(28, Digest.ZERO)));
+        world.step(3, new Input.TransferFinishing());
+        assertThat(world.node(3).installing.orElseThrow().seq()).isEqualTo(28);
+    }
+
+    @Test
     void outdatedStateTransferSwitchesToNewerCheckpoint() {
         world.link = letter -> letter.to() != 3;
         order(1, 20);

@@ -2,6 +2,7 @@ package io.pbft.replica.core;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.pbft.crypto.Digest;
 import io.pbft.protocol.NodeId;
 import io.pbft.protocol.membership.AdminOperation;
 import io.pbft.protocol.membership.AdminResult.Verdict;
@@ -61,6 +62,24 @@ class LearnerJoinTest extends ReconfigurableCluster {
         assertThat(world.node(4).installing).contains(outdated.certificate());
 
         tickUntil(100, () -> inEra(1, 0, 1, 2, 4));
+    }
+
+    @Test
+    void replayEndsOnlyAtATargetThatMakesTheLearnerReady() {
+        assertThat(await(plan(1, world.parameters, 0, 0, 1, 2, 4))).isEqualTo(Verdict.DONE);
+        world.holdSnapshots = true;
+        world.join(4, 0);
+        for (int member = 0; member < 3; member++) {
+            world.receive(4, member, new StableProof(world.checkpointCertificate(16, Digest.ZERO)));
+        }
+
+        world.receive(4, 0, new StableProof(world.checkpointCertificate(28, Digest.ZERO)));
+        world.step(4, new Input.TransferFinishing());
+        assertThat(world.node(4).installing.orElseThrow().seq()).isEqualTo(16);
+
+        world.receive(4, 0, new StableProof(world.checkpointCertificate(32, Digest.ZERO)));
+        world.step(4, new Input.TransferFinishing());
+        assertThat(world.node(4).installing.orElseThrow().seq()).isEqualTo(32);
     }
 
     @Test

@@ -122,9 +122,17 @@ public final class StateReplacement {
         startPendingTransfer(out);
     }
 
-    /** Keeps the target of the running transfer for as long as if it had just been set. */
-    public void postponeRetarget() {
-        transferTrigger.restartRetargetTimer();
+    /**
+     * Lets a replay end at its target, unless the peers have already discarded the decisions after it. The replay then
+     * continues to the latest stable checkpoint, because a new transfer would have to fetch a state again.
+     */
+    public void onTransferFinishing(Effects out) {
+        CheckpointCertificate next = transferTrigger.stableTargetAfterTransfer();
+        if (next == null) {
+            transferTrigger.restartRetargetTimer();
+        } else {
+            moveWindowAndFetchState(next, out);
+        }
     }
 
     /** Starts the pending state transfer, unless a batch is still executing on the old state. */

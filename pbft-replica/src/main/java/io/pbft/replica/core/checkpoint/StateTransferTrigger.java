@@ -125,9 +125,21 @@ final class StateTransferTrigger {
             // The replica has executed far enough, so wait for the local checkpoint if there will be one.
             return stuck && !expectsLocalCheckpoint(target.seq()) ? target : null;
         }
-        boolean outOfReach = state.lastExecuted() < target.seq() - retainedDecisionCount();
+        boolean outOfReach = isOutOfReach(target, state.lastExecuted());
         stuck |= starvedTicks >= PROGRESS_TIMEOUTS_MAX * (timeout + state.connections.extensionTicks());
         return outOfReach || stuck ? target : null;
+    }
+
+    /** Returns the stable checkpoint that would start a new transfer as soon as the running one ends, or null. */
+    @Nullable
+    CheckpointCertificate stableTargetAfterTransfer() {
+        CheckpointCertificate running = state.transferTarget();
+        CheckpointCertificate next = certificateAhead;
+        return running != null && next != null && isOutOfReach(next, running.seq()) ? next : null;
+    }
+
+    private boolean isOutOfReach(CheckpointCertificate stable, long executedSeq) {
+        return executedSeq < stable.seq() - retainedDecisionCount();
     }
 
     /**

@@ -108,7 +108,16 @@ public final class Learner implements Core {
             Status request = new Status(config.era().firstView(), false, wanted.afterSeq(), latestStable.seq(), false);
             out.add(new Effect.Send(NodeId.replica(wanted.peer()), request));
         } else if (input instanceof Input.TransferFinishing) {
-            transferStartTick = tick;
+            onTransferFinishing(out);
+        }
+    }
+
+    /** Lets a replay end at its target if the learner will then be ready, and otherwise sets a later target. */
+    private void onTransferFinishing(Effects out) {
+        transferStartTick = tick;
+        if (latestStable.seq() - lastTargetSeq > config.parameters().window()) {
+            transferTarget = null;
+            fetchStateIfBehind(out);
         }
     }
 

@@ -243,7 +243,7 @@ public final class Replica implements Core {
             case Input.SnapshotTaken taken -> checkpoints.onSnapshotTaken(taken, out);
             case Input.StateInstalled installed -> checkpoints.replacement.onStateInstalled(installed, out);
             case Input.DecisionsWanted wanted -> catchUp.requestDecisionsForTransfer(wanted, out);
-            case Input.TransferFinishing _ -> checkpoints.replacement.postponeRetarget();
+            case Input.TransferFinishing _ -> checkpoints.replacement.onTransferFinishing(out);
             case Input.ConnectionChanged connection ->
                 catchUp.onConnectionChanged(connection.replica(), connection.up(), out);
             case Input.PeerHeard heard -> state.connections.markHeard(heard.replica(), heard.roundTripMillis());
