@@ -183,6 +183,22 @@ class FollowersTest {
         assertThat(bodies()).isEqualTo("abcd");
     }
 
+    @Test
+    void forgedEventsFromADifferentReplicaDoNotDiscreditTheSource() {
+        log.clear();
+        int source = source();
+        int liar = other(2);
+        int witness = other(3);
+        say(source, honest(source, 3));
+        happens(1, "forged");
+        say(liar, answer(asked[source], Place.endOf(3), List.of(log.remove(1L))));
+        say(witness, honest(witness, 3));
+        assertThat(seen).doesNotContain(new Effect.ReportForgedEvents(source));
+        say(source(), honest(source(), 3));
+        assertThat(asked[0].after()).isEqualTo(Place.endOf(3));
+        assertThat(told).isEmpty();
+    }
+
     /** A link that spans a position cannot confirm that no events precede the position. */
     @Test
     void positionInsideALinkIsNotConfirmed() {

@@ -424,8 +424,11 @@ final class EventStream {
         } else if (sourceReply != null
                 && sourceReply.content().isPresent()
                 && sourceReply.upTo().compareTo(firstMissing.get()) >= 0) {
-            // A reply without events would predate its selection as the source, and would prove no fault.
-            out.add(new Effect.ReportForgedEvents(sourceReplica));
+            // A reply without events would predate its selection as the source, and would prove no fault. Neither would
+            // events that a different replica has sent.
+            if (batchesSender == sourceReplica) {
+                out.add(new Effect.ReportForgedEvents(sourceReplica));
+            }
             switchSource(tick, out);
         } else if (sourceLagsSinceTick < 0) {
             sourceLagsSinceTick = tick;
