@@ -42,6 +42,25 @@ final class EraModels {
                 : modelOfReplica(step.by()).apply(step);
     }
 
+    /**
+     * Like {@link #apply}, but for the trace of a real process, which does not record the checkpoints of a replayed
+     * state transfer. A restart may therefore find a state that the trace has not reached, but none above the stable
+     * checkpoint (rule: replayed transfer). That state counts as installed.
+     */
+    @Nullable
+    String applyTraced(ModelStep step) {
+        ProtocolModel model = modelOfReplica(step.by());
+        if (step instanceof ModelStep.Restart restart
+                && restart.executed() <= restart.stable()
+                && restart.executed() > model.replicaState(step.by()).executedSeq()) {
+            String refused = model.apply(new ModelStep.Install(step.by(), restart.executed()));
+            if (refused != null) {
+                return refused;
+            }
+        }
+        return apply(step);
+    }
+
     /** See {@link ProtocolModel#violatedInvariant}. */
     @Nullable
     String violatedInvariant(ModelStep last) {

@@ -47,7 +47,7 @@ public final class MergedTraceCheck {
         while (progressed) {
             progressed = false;
             for (Deque<ModelStep> steps : left.values()) {
-                while (!steps.isEmpty() && model.apply(steps.element()) == null) {
+                while (!steps.isEmpty() && model.applyTraced(steps.element()) == null) {
                     String broken = model.violatedInvariant(steps.element());
                     taken++;
                     if (broken != null) {
@@ -68,7 +68,7 @@ public final class MergedTraceCheck {
             ModelStep next = steps.peek();
             if (next != null) {
                 int index = all.size() - steps.size();
-                refused.add(new RejectedStep(index, next, String.valueOf(model.apply(next))));
+                refused.add(new RejectedStep(index, next, String.valueOf(model.applyTraced(next))));
             }
         });
         return new Result(taken, refused, Optional.empty());

@@ -64,6 +64,23 @@ class ProtocolModelTest {
     }
 
     @Test
+    void traceMayRestartFromAReplayedCheckpointUpToItsStableOne() {
+        Map<Integer, List<ModelStep>> traces = oneBatch();
+        traces.forEach((replica, steps) -> steps.add(new ModelStep.SendCheckpoint(replica, 1)));
+        traces.put(3, List.of(new ModelStep.Stabilize(3, 1), new ModelStep.Restart(3, 1, 1, 0, 0, 1, 8, List.of())));
+        assertThat(MergedTraceCheck.check(new EraModels(4, 1, 8, "null", Set.of()), traces)
+                        .rejected())
+                .isEmpty();
+
+        traces.put(3, List.of(new ModelStep.Restart(3, 1, 0, 0, 0, 1, 8, List.of())));
+        assertThat(MergedTraceCheck.check(new EraModels(4, 1, 8, "null", Set.of()), traces)
+                        .rejected())
+                .singleElement()
+                .asString()
+                .contains("cannot have that checkpoint");
+    }
+
+    @Test
     void reportsFirstInvalidStep() {
         Map<Integer, List<ModelStep>> traces = oneBatch();
         traces.get(2).set(1, new ModelStep.Commit(2, 0, 1, "b"));
