@@ -12,8 +12,10 @@ import io.pbft.protocol.ClusterConfig;
 import io.pbft.protocol.ClusterConfig.ClientInfo;
 import io.pbft.protocol.ClusterConfig.ReplicaInfo;
 import io.pbft.protocol.ConfigException;
+import io.pbft.protocol.Era;
 import io.pbft.protocol.NodeId;
 import io.pbft.protocol.ProtocolParameters;
+import io.pbft.protocol.message.CheckpointCertificate;
 import io.pbft.replica.core.ExecutionParameters;
 import io.pbft.replica.core.GenesisRegistry;
 import io.pbft.replica.server.ReplicaFolder;
@@ -260,6 +262,32 @@ class StoredConfigurationTest {
         // A replica that lost its disk reports the same values as applying from 0.
         ExecutionParameters lost = ExecutionParameters.of(0, 0, parameters(64, 256, 1_000, 8_192));
         assertThat(conflict(greeting(CONFIG, lost), greeting(CONFIG, changed))).isEmpty();
+    }
+
+    @Test
+    void replicaInALaterEraHaltsOnlyIfMoreThanFPeersRunADifferentService() throws Exception {
+        CheckpointCertificate base = new CheckpointCertificate(64, Digest.ZERO, List.of());
+        Era era = new Era(1, Digest.ZERO, base, CONFIG.era().members(), 0);
+        ClusterConfig later = new ClusterConfig(
+                CLUSTER, CONFIG.replicas(), CONFIG.clients(), CONFIG.parameters(), CONFIG.administrators(), era);
+        Files.writeString(folder.service(), "bank 1\n");
+        PeerConfigTracker neighbours = neighbours(later);
+        ExecutionParameters terms = ExecutionParameters.of(0, 0, ProtocolParameters.DEFAULT);
+        Greeting current = greeting(later, terms);
+        Greeting faulty = current.withService(ServiceIdentity.parse("shop 1"));
+        neighbours.onGreeting(1, faulty.encode());
+
+        Greeting lagging = greeting(CONFIG, ExecutionParameters.of(0, 0, parameters(64, 256, 1_000, 8_192)));
+        Greeting upgraded = current.withService(ServiceIdentity.parse("bank 1 2"));
+        Greeting extended = current.withService(ServiceIdentity.parse("bank 1,shop 1"));
+        for (Greeting correct : List.of(lagging, upgraded, extended)) {
+            neighbours.onGreeting(2, correct.encode());
+            assertThat(neighbours.conflictReason()).isEmpty();
+        }
+        neighbours.onGreeting(2, faulty.encode());
+        assertThat(neighbours.conflictReason())
+                .get(InstanceOfAssertFactories.STRING)
+                .contains("replicas [1, 2]", "shop");
     }
 
     private static Optional<String> conflict(Greeting there, Greeting here) {
