@@ -63,7 +63,7 @@ public record JournalPlan(
     }
 
     /** Verifies only the journals, with the configurations in {@code trusted} or the era that follows one of them. */
-    static JournalPlan of(BackupFile.Header header, List<ClusterConfig> trusted, JournalOptions options) {
+    public static JournalPlan of(BackupFile.Header header, List<ClusterConfig> trusted, JournalOptions options) {
         List<BackupJournal> journals = new ArrayList<>(List.of(header.journal()));
         options.otherBackups.stream().distinct().forEach(file -> journals.add(readOther(file, header)));
         JournalCoverage coverage = JournalCoverage.of(header, trusted, journals);

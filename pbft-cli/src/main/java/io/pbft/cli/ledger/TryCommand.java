@@ -4,6 +4,7 @@ import io.pbft.audit.determinism.JarScan;
 import io.pbft.audit.trial.CandidateJar;
 import io.pbft.audit.trial.ServiceTrial;
 import io.pbft.audit.trial.TrialReport;
+import io.pbft.cli.backup.BackupTrust;
 import io.pbft.cli.backup.JournalOptions;
 import io.pbft.cli.backup.JournalPlan;
 import io.pbft.cli.backup.JournalReplay;
@@ -22,6 +23,7 @@ import io.pbft.replica.server.config.ServiceBuild;
 import io.pbft.replica.server.disk.BackupFile;
 import io.pbft.support.CliException;
 import io.pbft.support.Exit;
+import io.pbft.support.cluster.KnownEras;
 import io.pbft.support.text.PhaseReporter;
 import io.pbft.support.text.ProgressReporter;
 import java.io.DataInputStream;
@@ -34,6 +36,7 @@ import java.util.Optional;
 import java.util.concurrent.Callable;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.concurrent.atomic.AtomicReference;
+import java.util.stream.Stream;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Model.CommandSpec;
@@ -52,7 +55,8 @@ import picocli.CommandLine.Spec;
         },
         footer = {
             "Examples:",
-            "  pbft service try bank-2.jar --backup monday.backup --service bank-1.jar",
+            "  pbft service try bank-2.jar --backup monday.backup \\",
+            "      --config D/cluster.json --service bank-1.jar",
             "  pbft service try bank-2.jar --ledger copy --genesis G --service jars/"
         })
 public final class TryCommand implements Callable<Integer> {
@@ -73,8 +77,11 @@ public final class TryCommand implements Callable<Integer> {
     @Option(names = "--ledger", paramLabel = "DIR|URL", description = "Replay this ledger, and use its latest state.")
     private Optional<String> ledger = Optional.empty();
 
-    @Option(names = "--genesis", paramLabel = "FILE", description = "The trusted genesis, which --ledger needs.")
-    private Optional<Path> genesisFile = Optional.empty();
+    @Option(
+            names = {"--config", "--genesis"},
+            paramLabel = "FILE",
+            description = "Your own copy of the genesis. Without --ledger, a later cluster.json also works.")
+    private Optional<Path> configFile = Optional.empty();
 
     @Option(
             names = "--service",
@@ -108,8 +115,12 @@ public final class TryCommand implements Callable<Integer> {
 
     @Override
     public Integer call() throws Exception {
-        if (ledger.isPresent() != genesisFile.isPresent() || (ledger.isEmpty() && backupFile.isEmpty())) {
-            throw CliException.usage("specify --backup, or --ledger together with --genesis, or all three");
+        if (ledger.isPresent() ? configFile.isEmpty() : backupFile.isEmpty()) {
+            throw CliException.usage("specify --backup with --config, or --ledger with --genesis");
+        }
+        if (configFile.isEmpty()) {
+            throw CliException.usage("cannot verify the backup without trusted keys, because it could be forged. Pass"
+                    + " your own copy of its cluster.json or genesis as --config");
         }
         pauseMillisMax.ifPresent(millis -> CliException.checkRange("--max-pause", millis, 0, Integer.MAX_VALUE));
         NativeProvider.register();
@@ -152,29 +163,40 @@ public final class TryCommand implements Callable<Integer> {
     }
 
     private ClusterConfig restore(Path state, PhaseReporter phases) {
-        AtomicReference<JournalPlan> found = new AtomicReference<>();
+        AtomicReference<ClusterConfig> found = new AtomicReference<>();
         JournalOptions options = journal.with(List.of(), currentJars);
+        KnownEras known = KnownEras.read(configFile.orElseThrow());
         readBackup(input -> {
             DataInputStream in = new DataInputStream(input);
             BackupFile.Header header = BackupFile.readHeader(in);
-            JournalPlan plan = JournalPlan.verify(header, Optional.empty(), options);
+            ClusterConfig era = trustedEra(header, known);
+            JournalPlan plan = JournalPlan.of(
+                    header,
+                    Stream.concat(known.configs().stream(), Stream.of(era)).toList(),
+                    options);
             JournalReplay replay =
                     new JournalReplay(plan, options, spec.commandLine().getErr());
             replay.load(in, state, phases);
             replay.printNotes();
-            found.set(plan);
+            reportState(era, plan.lastSeq());
+            found.set(plan.executed().isEmpty() ? era : plan.era());
         });
-        JournalPlan plan = Objects.requireNonNull(found.get());
-        reportState(plan.era(), plan.lastSeq());
         report.json().put("history", "unchecked");
-        report.line(
-                "history", "not checked, which needs --ledger. Check the backup's origin with pbft verify --config");
-        return plan.era();
+        report.line("history", "not checked, which needs --ledger");
+        return Objects.requireNonNull(found.get());
+    }
+
+    /** The parameters and the charter affect the verdict, and the backup's own copy of them is not signed. */
+    private static ClusterConfig trustedEra(BackupFile.Header header, KnownEras known) {
+        long era = header.cluster().era().number();
+        return BackupTrust.requireTrusted(header, known)
+                .orElseThrow(() -> new BackupFile.InvalidBackupException("the configuration of its era " + era
+                        + " is unknown. Take a new backup, or pass the cluster.json of that era as --config"));
     }
 
     /** Returns the configuration at the ledger's head, or empty if the jars do not reproduce the history. */
     private Optional<ClusterConfig> replay(CandidateJar jar, Path state, PhaseReporter phases) {
-        ClusterConfig genesis = ClusterConfig.read(genesisFile.orElseThrow(), Ed25519.accelerated());
+        ClusterConfig genesis = ClusterConfig.read(configFile.orElseThrow(), Ed25519.accelerated());
         CompleteReplay replay = new CompleteReplay(LedgerOptions.open(ledger.orElseThrow()), genesis, state);
         phases.start("loading the backup");
         readBackup(replay::startFrom);

@@ -215,6 +215,7 @@ class SurvivorBackupTest {
                         "service",
                         "try",
                         third,
+                        "--config=" + dir.resolve("cluster.json"),
                         "--backup",
                         temp.resolve("last-0"),
                         others.get(0),

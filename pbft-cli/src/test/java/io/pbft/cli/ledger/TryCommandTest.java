@@ -13,13 +13,17 @@ import io.pbft.cli.run.BuiltInServices;
 import io.pbft.client.ClientConfig;
 import io.pbft.client.PbftClient;
 import io.pbft.crypto.Digest;
+import io.pbft.crypto.Ed25519;
 import io.pbft.protocol.ClusterConfig;
 import io.pbft.protocol.ProtocolParameters;
 import io.pbft.replica.server.NewCluster;
+import io.pbft.replica.server.disk.BackupFile;
 import io.pbft.replica.service.JarStore;
 import io.pbft.support.Exit;
 import io.pbft.support.jar.ServiceJar;
 import io.pbft.support.text.Json;
+import java.io.DataInputStream;
+import java.io.DataOutputStream;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -121,6 +125,9 @@ class TryCommandTest {
     private static CommandRun attempt(Path jar, Object... options) {
         List<Object> words = new ArrayList<>(List.of("service", "try", jar, "--work-dir", work));
         words.addAll(List.of(options));
+        if (!words.contains("--genesis") && !words.contains("--config")) {
+            words.addAll(List.of("--config", genesis));
+        }
         if (!words.contains("--max-pause")) {
             words.addAll(List.of("--max-pause", Integer.MAX_VALUE));
         }
@@ -286,8 +293,48 @@ class TryCommandTest {
         assertUsage(attempt(jar, "--ledger", ledger, "--genesis", genesis, "--service", legacy), digest);
         assertUsage(attempt(jar, "--ledger", ledger, "--genesis", genesis, "--service", notes), "legacy");
         assertUsage(attempt(jar, "--backup", truncated), "truncated");
-        assertUsage(attempt(jar, "--ledger", ledger), "--genesis");
+        assertUsage(CommandRun.of("service", "try", jar, "--ledger", ledger), "--genesis");
         assertUsage(attempt(temp.resolve("absent.jar"), "--backup", backup), "no such file");
+    }
+
+    @Test
+    void backupNeedsTheSignaturesOfTheTrustedKeys(@TempDir Path other) throws IOException {
+        Path jar = version2(TrialJars.Converts.class);
+        ClusterConfig signers = ClusterConfig.read(genesis, new Ed25519());
+        ClusterConfig keys = NewCluster.local(4).in(other);
+        ClusterConfig trusted = new ClusterConfig(
+                signers.clusterId(), keys.replicas(), keys.clients(), keys.parameters(), keys.administrators());
+        Path config = Files.writeString(Files.createTempDirectory(other, "own").resolve("own.json"), trusted.toJson());
+
+        assertUsage(
+                CommandRun.of("service", "try", jar, "--backup", backup, "--service", notes, "--work-dir", work),
+                "as --config");
+        assertUsage(attempt(jar, "--backup", backup, "--config", config), "its certificate is invalid");
+    }
+
+    @Test
+    void unsignedConfigurationOfABackupCannotRaiseTheLimitOfThePause(@TempDir Path other) throws IOException {
+        Path forged = other.resolve("forged.backup");
+        int agreed = ProtocolParameters.NEW_CLUSTER.requestTimeoutMillis();
+        try (DataInputStream in = new DataInputStream(Files.newInputStream(backup));
+                DataOutputStream out = new DataOutputStream(Files.newOutputStream(forged))) {
+            BackupFile.Header head = BackupFile.readHeader(in);
+            ClusterConfig real = head.cluster();
+            ProtocolParameters patient = real.parameters().toBuilder()
+                    .requestTimeoutMillis(2 * agreed)
+                    .build();
+            ClusterConfig edited = new ClusterConfig(
+                    real.clusterId(), real.replicas(), real.clients(), patient, real.administrators());
+            BackupFile.writeHeader(
+                    out, new BackupFile.Header(edited, head.checkpoint(), head.entryCount(), head.eraProofPages()));
+            in.transferTo(out);
+        }
+
+        String jars = "--service=" + notes;
+        CommandRun run = CommandRun.of(
+                "service", "try", legacy, "--backup=" + forged, "--config=" + genesis, "--work-dir=" + work, jars);
+
+        assertThat(run.out()).as(run.err()).contains("(limit: " + agreed + " ms)");
     }
 
     private static void assertUsage(CommandRun run, String text) {
@@ -300,7 +347,12 @@ class TryCommandTest {
     void worksOnTheFilesOfReleasedClustersInALaterEra(@TempDir Path released) throws IOException {
         ReleasedArchive.unpack("/version-4.zip", released.resolve("charter"));
         Path shop = TrialJars.pinned(temp, TrialJars.Shop.class, "shop", 1);
-        CommandRun chartered = attempt(shop, "--backup", released.resolve("charter/cluster.backup"));
+        CommandRun chartered = attempt(
+                shop,
+                "--backup",
+                released.resolve("charter/cluster.backup"),
+                "--config",
+                released.resolve("charter/genesis.json"));
         assertThat(chartered.out()).contains("other JVMs   same changes and results");
         assertThat(chartered.out()).as(chartered.toString()).contains("true [acme, birch, cedar, delta]", "passed");
         report(attempt(

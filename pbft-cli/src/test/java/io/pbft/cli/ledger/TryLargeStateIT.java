@@ -58,6 +58,7 @@ class TryLargeStateIT {
                 "try",
                 TrialJars.pinned(temp, provider, "notes", 2),
                 "--backup=" + temp.resolve("backup"),
+                "--config=" + temp.resolve("cluster/cluster.json"),
                 "--work-dir=" + temp,
                 // By default, the work limits stop the migration before it exhausts this heap.
                 "--max-steps=100000000",

@@ -75,6 +75,7 @@ class EnvironmentUpgradeTest {
                 "try",
                 jar,
                 "--backup=" + temp.resolve(name),
+                "--config=" + dir.resolve("cluster.json"),
                 "--service=" + temp,
                 "--work-dir=" + temp,
                 "--max-pause=" + Integer.MAX_VALUE);

@@ -154,6 +154,7 @@ class HandlerChecksTest {
                 "try",
                 jar(provider, 2),
                 "--backup=" + temp.resolve(backup),
+                "--config=" + temp.resolve("cluster/cluster.json"),
                 "--service=" + temp,
                 "--work-dir=" + temp,
                 "--max-pause=" + Integer.MAX_VALUE,

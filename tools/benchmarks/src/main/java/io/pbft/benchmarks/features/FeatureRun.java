@@ -118,7 +118,8 @@ final class FeatureRun implements AutoCloseable {
             case TRY ->
                 time(
                         "`service try`, with a new index",
-                        "service try @jars/2.jar --service @jars/1.jar --backup " + backup(),
+                        "service try @jars/2.jar --service @jars/1.jar --config @acme/cluster.json --backup "
+                                + backup(),
                         "out");
             case AUDIT -> {
                 String ledger = " @acme/replica-0/ledger --genesis " + GENESIS;
