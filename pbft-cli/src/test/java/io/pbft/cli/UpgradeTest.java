@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import com.fasterxml.jackson.databind.JsonNode;
+import io.pbft.checkpoint.io.Directories;
 import io.pbft.cli.cluster.ClusterDirectory;
 import io.pbft.cli.released.ReleasedArchive;
 import io.pbft.cli.run.BuiltInServices;
@@ -18,6 +19,7 @@ import io.pbft.protocol.ConfigException;
 import io.pbft.protocol.membership.FeatureLevel;
 import io.pbft.replica.Releases;
 import io.pbft.replica.kv.KvStateMachine;
+import io.pbft.replica.server.ReplicaFolder;
 import io.pbft.replica.server.ReplicaServer;
 import io.pbft.replica.server.ServerOptions;
 import io.pbft.replica.server.net.FreePorts;
@@ -255,6 +257,24 @@ class UpgradeTest {
         assertThat(real.err()).contains("nothing can change after 5");
         assertThat(CommandRun.of("upgrade", "activate", "--dir", dir, "--after", 5, "--dry-run"))
                 .isEqualTo(real);
+    }
+
+    /** Each machine got a copy of the whole directory of {@code pbft init}, and would create its own administrator. */
+    @Test
+    void unusedDirectoriesOfPeersDoNotMakeTheMigrationLocal() throws IOException {
+        Path dir = firstRelease("all");
+        for (int id = 1; id < 4; id++) {
+            ReplicaFolder peer = ReplicaFolder.of(dir, id);
+            Directories.delete(peer.journal());
+            Directories.delete(peer.state());
+            Files.createFile(peer.neverStartedMarker());
+        }
+        Map<Path, Digest> before = files(dir);
+
+        assertThat(CommandRun.of("upgrade", "activate", "--dir", dir).err()).contains("only 1 of 4", "--after");
+
+        assertThat(files(dir)).isEqualTo(before);
+        run("upgrade", "activate", "--dir", dir, "--after", 2_000);
     }
 
     @Test

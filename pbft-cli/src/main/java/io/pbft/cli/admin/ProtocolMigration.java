@@ -10,6 +10,7 @@ import io.pbft.protocol.ClusterConfig;
 import io.pbft.replica.server.ReplicaFolder;
 import io.pbft.replica.server.config.ExecutionParametersChange;
 import io.pbft.replica.server.config.RegistryMigration;
+import io.pbft.replica.server.files.DirectoryMarkers;
 import io.pbft.replica.server.files.DurableFile;
 import io.pbft.support.CliException;
 import java.io.IOException;
@@ -62,9 +63,10 @@ final class ProtocolMigration {
         ExecutionParametersChange change = inspectReplicas();
         requireNoOrderedActivation();
         long lowestSeq = afterSeq == 0 ? change.lowestSafeSeq() : afterSeq;
-        if (!dryRun && afterSeq == 0 && local.size() < found.replicas().size()) {
-            throw CliException.usage("only " + local.size() + " of "
-                    + found.replicas().size() + " replicas are in " + directory.path()
+        long hosted = countHostedReplicas();
+        if (!dryRun && afterSeq == 0 && hosted < found.replicas().size()) {
+            throw CliException.usage("only " + hosted + " of "
+                    + found.replicas().size() + " replicas have their data in " + directory.path()
                     + ". Stop all replicas, run with --dry-run on each machine, and pass the highest number to --after"
                     + " on all of them. The minimum for this machine is " + lowestSeq);
         }
@@ -76,6 +78,12 @@ final class ProtocolMigration {
         } catch (IllegalArgumentException e) {
             throw CliException.usage("--after: " + e.getMessage() + "; nothing was changed", e);
         }
+    }
+
+    /** An unused directory next to a used one may be a leftover copy, whose replica runs on a different machine. */
+    private long countHostedReplicas() {
+        long unused = local.stream().filter(DirectoryMarkers::hasNeverStarted).count();
+        return unused == local.size() ? unused : local.size() - unused;
     }
 
     private void requireUnmigrated() {
