@@ -7,6 +7,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import com.fasterxml.jackson.databind.JsonNode;
 import io.pbft.checkpoint.io.Directories;
 import io.pbft.cli.cluster.ClusterDirectory;
+import io.pbft.cli.released.LatestRelease;
 import io.pbft.cli.released.ReleasedArchive;
 import io.pbft.cli.run.BuiltInServices;
 import io.pbft.crypto.Bytes;
@@ -40,6 +41,7 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /**
@@ -390,6 +392,39 @@ class UpgradeTest {
         start(dir, 3);
         replicas.stop(1);
         assertRecordedWritesAndAdministrator(dir);
+    }
+
+    @ParameterizedTest
+    @Tag("long")
+    @CsvSource({
+        "clients-0.1.0, true",
+        "clients-0.9.0, true",
+        "half-prepared, true",
+        "prepared, true",
+        "prepared-at-64, true",
+        "ordered, false",
+        "activated, false"
+    })
+    void killedClusterReachesTheNewestLevel(String scenario, boolean needsMigration) throws IOException {
+        Path dir = killed(scenario);
+        if (needsMigration) {
+            run("upgrade", "activate", "--dir", dir);
+        }
+        start(dir, 0, 1, 2, 3);
+        replicas.awaitEra(0);
+        run("config", "--dir", dir);
+
+        LatestRelease.activate(dir);
+
+        assertRecordedWritesAndAdministrator(dir);
+    }
+
+    @Test
+    void receiptOfTheFirstReleaseVerifies() throws IOException {
+        Path config = firstRelease("all").resolve("cluster.json");
+        Path receipt = ReleasedArchive.DIRECTORY.resolve("put-0.1.0.receipt");
+
+        assertThat(run("verify", "--config", config, receipt)).contains("The receipt is valid", "greeting", "hello");
     }
 
     /** Its peers may have ordered the activation without it, and only their state can show that. */

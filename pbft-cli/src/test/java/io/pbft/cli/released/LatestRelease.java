@@ -5,6 +5,11 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.pbft.cli.CommandRun;
 import io.pbft.cli.Eventually;
+import io.pbft.cli.admin.AdminOptions;
+import io.pbft.cli.admin.AdminSession;
+import io.pbft.cli.cluster.ClusterDirectory;
+import io.pbft.client.admin.internal.ServiceActivation;
+import io.pbft.protocol.membership.FeatureLevel;
 import io.pbft.support.text.Json;
 import java.io.IOException;
 import java.nio.file.Path;
@@ -12,14 +17,14 @@ import java.util.List;
 import java.util.stream.Stream;
 
 /** Brings a running recorded cluster up to date with {@code pbft upgrade activate --latest}. */
-final class LatestRelease {
+public final class LatestRelease {
     private LatestRelease() {}
 
     /** Uses the administrator's key in {@code dir}, and returns the names of the changes. */
-    static List<String> activate(Path dir) {
+    public static List<String> activate(Path dir) {
         List<String> names = pendingChanges(dir);
         run("upgrade", "activate", "--latest", "--dir", dir);
-        assertThat(pendingChanges(dir)).isEmpty();
+        assertUpToDate(dir);
         return names;
     }
 
@@ -30,8 +35,17 @@ final class LatestRelease {
             CommandRun submission = ReleasedEscrowsTest.decide(root, "upgrade", "activate", "--latest");
             assertThat(submission.exit()).as(name + ": " + submission.err()).isZero();
         }
-        assertThat(pendingChanges(root.resolve("acme"))).isEmpty();
+        assertUpToDate(root.resolve("acme"));
         return names;
+    }
+
+    /** Also reads the level, because the list of changes would be empty if the command overlooked it. */
+    private static void assertUpToDate(Path dir) {
+        assertThat(pendingChanges(dir)).isEmpty();
+        try (AdminSession session = AdminOptions.connect(new ClusterDirectory(dir), List.of())) {
+            assertThat(new ServiceActivation(session, FeatureLevel.SERVICE).activeVersion())
+                    .isEqualTo(FeatureLevel.NEWEST);
+        }
     }
 
     private static List<String> pendingChanges(Path dir) {

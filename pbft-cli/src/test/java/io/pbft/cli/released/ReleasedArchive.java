@@ -17,7 +17,7 @@ import java.util.zip.ZipInputStream;
 
 /** Reads the files in {@code tools/compatibility/releases}, which earlier releases have written. */
 public final class ReleasedArchive {
-    static final Path DIRECTORY = Path.of("../tools/compatibility/releases");
+    public static final Path DIRECTORY = Path.of("../tools/compatibility/releases");
 
     private ReleasedArchive() {}
 

@@ -125,6 +125,7 @@ class ReleasedOrdersTest {
             String audit = run("ledger", "verify", ledger, "--genesis", genesis, "--resume", head, "--json");
             return Json.parse(audit).path("seq").asInt() > recording.lastSeq();
         });
+        LatestRelease.assertReplays(acme, 0, genesis, "--service", acme.resolve("replica-0/kept-jars"));
     }
 
     private void assertRowsFromTheLargestAmountDown() {
