@@ -16,11 +16,13 @@ import io.pbft.client.ReadMode;
 import io.pbft.crypto.Bytes;
 import io.pbft.crypto.Digest;
 import io.pbft.crypto.NativeProvider;
+import io.pbft.protocol.BuiltInService;
 import io.pbft.protocol.Place;
 import io.pbft.protocol.kv.KvOperation;
 import io.pbft.protocol.kv.KvResult;
 import io.pbft.protocol.service.Service;
 import io.pbft.replica.VersionedService;
+import io.pbft.replica.core.replicated.StoredSettings;
 import io.pbft.replica.driver.ReplayDriver;
 import io.pbft.replica.driver.StateWrite;
 import io.pbft.replica.host.schema.ServiceSchema;
@@ -52,6 +54,7 @@ import java.util.Optional;
 import java.util.OptionalInt;
 import java.util.concurrent.Callable;
 import java.util.function.Consumer;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.ArgGroup;
 import picocli.CommandLine.Command;
@@ -90,6 +93,9 @@ public final class ExportCommand implements Callable<Integer> {
 
     /** The key of the entry in which a timer layer counts the bytes of its events. */
     private static final Bytes TIMER_EVENTS_KEY = TimerTable.KEY_PREFIX.concat(Bytes.utf8("e"));
+
+    private static final List<Bytes> BUILT_IN_PREFIXES =
+            Stream.of(BuiltInService.values()).map(BuiltInService::prefix).toList();
 
     @Spec
     private CommandSpec spec;
@@ -130,6 +136,8 @@ public final class ExportCommand implements Callable<Integer> {
     private long omittedCount;
     private boolean hasOmittedNamedKey;
     private boolean usesReservedByte;
+    private boolean hasBuiltInKey;
+    private Optional<Bytes> settings = Optional.empty();
 
     @Override
     public Integer call() {
@@ -178,6 +186,7 @@ public final class ExportCommand implements Callable<Integer> {
         try (FileChannel buffer = TemporaryFile.open(work)) {
             Writer lines = new BufferedWriter(Channels.newWriter(buffer, StandardCharsets.UTF_8));
             readBackup(entry -> {
+                collectSignsOfServices(entry);
                 if (entry.system() || !entry.key().startsWith(beginning)) {
                     return;
                 }
@@ -196,16 +205,30 @@ public final class ExportCommand implements Callable<Integer> {
                     printedCount++;
                 }
             });
-            if (usesReservedByte && hasOmittedNamedKey) {
+            if (hasOmittedNamedKey && !hasNamedServices()) {
                 risks.confirm(List.of("The export skips keys that look like those of a named service, but they may"
-                        + " belong to the key-value service, which has other keys that start with the byte 255. To"
-                        + " get all its keys, restore the backup and export from the running cluster."));
+                        + " belong to the key-value service if your replicas embed it without named services. In that"
+                        + " case, restore the backup and export from the running cluster."));
             }
             lines.flush();
             Channels.newReader(buffer.position(0), StandardCharsets.UTF_8).transferTo(out);
         } catch (IOException e) {
             throw bufferError(work, e);
         }
+    }
+
+    private void collectSignsOfServices(StateEntry entry) {
+        if (!entry.system()) {
+            hasBuiltInKey |= BUILT_IN_PREFIXES.stream().anyMatch(entry.key()::startsWith);
+        } else if (entry.key().equals(StoredSettings.KEY)) {
+            settings = Optional.of(entry.value());
+        }
+    }
+
+    /** A backup does not name the state machine, so only its entries can show that the byte 255 is reserved. */
+    private boolean hasNamedServices() {
+        return !usesReservedByte
+                && (hasBuiltInKey || !StoredSettings.jarsIn(settings).isEmpty());
     }
 
     private static CliException bufferError(Path work, IOException cause) {
