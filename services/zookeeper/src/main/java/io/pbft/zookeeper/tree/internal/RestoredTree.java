@@ -3,7 +3,9 @@ package io.pbft.zookeeper.tree.internal;
 import io.pbft.checkpoint.State;
 import io.pbft.checkpoint.StateView;
 import io.pbft.crypto.Bytes;
+import io.pbft.protocol.MalformedMessage;
 import java.util.List;
+import java.util.Optional;
 
 /** Adapts a tree from a backup to the clients that kept using the original cluster after that backup. */
 public final class RestoredTree {
@@ -28,11 +30,20 @@ public final class RestoredTree {
      * the time. Does nothing if the service has never been used.
      */
     public static void advance(State state, long nowMillis) {
-        state.get(Keys.COUNTERS).map(TreeCounters::decode).ifPresent(counters -> {
+        state.get(Keys.COUNTERS).flatMap(RestoredTree::decodeCounters).ifPresent(counters -> {
             advance(counters, state, nowMillis);
             state.put(Keys.COUNTERS, counters.encode());
             revokeSessions(state);
         });
+    }
+
+    /** An embedded replica may use the name of this service for a different one, whose entries must not change. */
+    private static Optional<TreeCounters> decodeCounters(Bytes value) {
+        try {
+            return Optional.of(TreeCounters.decode(value));
+        } catch (MalformedMessage differentService) {
+            return Optional.empty();
+        }
     }
 
     /** Advances the counters, which the caller must store, and empties the log. */

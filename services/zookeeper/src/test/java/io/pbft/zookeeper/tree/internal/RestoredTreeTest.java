@@ -43,6 +43,16 @@ class RestoredTreeTest {
     }
 
     @Test
+    void differentServiceOfTheSameNameIsUnchanged() {
+        Bytes value = Bytes.utf8("text".repeat(100));
+        tree.state.put(Keys.COUNTERS, value);
+
+        RestoredTree.advance(tree.state, NOW);
+
+        assertThat(tree.state.get(Keys.COUNTERS)).contains(value);
+    }
+
+    @Test
     void logContinuesAtTheNewZxid() {
         tree.beat(TreeDriver.FRONT_END_ID, 0);
         for (int i = 0; i < 3 * TreeLog.ZXIDS_PER_BLOCK; i++) {
