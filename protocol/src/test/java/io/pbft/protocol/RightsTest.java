@@ -59,6 +59,13 @@ class RightsTest {
                 .isFalse();
     }
 
+    /** A restore drops the grant, and then only the client's operations limit its services. */
+    @Test
+    void grantCoversNoOperationOfADifferentService() {
+        assertThat(grant(PREFIXED).covers(PREFIXED.withOperations(List.of("certs/Get", "bank/Get"))))
+                .isFalse();
+    }
+
     @Test
     void emptyOrMalformedLimitIsRejected() {
         assertThatIllegalArgumentException().isThrownBy(() -> PREFIXED.withOperations(List.of()));

@@ -45,6 +45,7 @@ final class GrantModel {
         List<String> requested = client.rights().operations();
         return !isPrivileged
                 && (granted.isEmpty() || (!requested.isEmpty() && granted.containsAll(requested)))
+                && requested.stream().allMatch(name -> grant.services().contains(name.replaceFirst("/.*", "")))
                 && client.owner().equals(grant.organization())
                 && !(grant.rights().readOnly() && !client.rights().readOnly())
                 && prefixes(client.rights()).stream()

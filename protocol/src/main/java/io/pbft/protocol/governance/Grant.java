@@ -43,7 +43,7 @@ public record Grant(
             throw new IllegalArgumentException("etcd and zookeeper serve only clients that may write all keys");
         }
         for (String operation : rights.operations()) {
-            if (!services.contains(operation.substring(0, operation.indexOf('/')))) {
+            if (!services.contains(serviceOf(operation))) {
                 throw new IllegalArgumentException(
                         "the operation " + operation + " belongs to none of the grant's services");
             }
@@ -59,9 +59,14 @@ public record Grant(
         List<Bytes> prefixes = requested.prefixes();
         return (requested.readOnly() || !rights.readOnly())
                 && rights.coverOperationsOf(requested)
+                && requested.operations().stream().map(Grant::serviceOf).allMatch(services::contains)
                 && (prefixes.isEmpty()
                         ? rights.prefixes().isEmpty()
                         : prefixes.stream().allMatch(this::coversPrefix));
+    }
+
+    private static String serviceOf(String operation) {
+        return operation.substring(0, operation.indexOf('/'));
     }
 
     private boolean coversPrefix(Bytes prefix) {
