@@ -79,9 +79,10 @@ async function refresh() {
 const describeError = error => [element('p', printable(error.message.trim()), {className: 'problem'})];
 
 /** Makes a link download its target with the token, which the browser would not send by itself. */
-function withToken(link) {
+function withToken(link, risk) {
   link.onclick = async event => {
     event.preventDefault();
+    if (risk && !confirm(risk)) return;
     try {
       const href = URL.createObjectURL(await (await request(link.href)).blob());
       element('a', '', {href, download: link.download}).click();
@@ -148,7 +149,9 @@ onLookup('key', async () => {
       'Sequence number': found.headSeq, 'Value': found.valueText,
       'Present in': found.presentIn.map(service => service || 'the unnamed service').join(', ') || undefined,
     }),
-    withToken(element('a', 'Download a proof for the latest head', {href: 'proof/key?' + query, download: 'key.proof'})),
+    withToken(element('a', 'Download a proof for the latest head', {href: 'proof/key?' + query, download: 'key.proof'}),
+      'The proof also discloses other entries of the state, which can belong to any client or service.'
+        + ' Give it only to someone who may read the whole state. Download it?'),
     element('h3', 'Changes, newest first'),
     element('p', 'The proof does not cover this list.'),
     ...await changesOf(query).catch(describeError),

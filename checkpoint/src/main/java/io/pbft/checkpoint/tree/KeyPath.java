@@ -13,8 +13,10 @@ import io.pbft.protocol.MalformedMessage.Reason;
 import io.pbft.protocol.wire.WireReader;
 import io.pbft.protocol.wire.WireWriter;
 import java.util.ArrayList;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Optional;
+import java.util.Set;
 import java.util.function.UnaryOperator;
 import org.jspecify.annotations.Nullable;
 
@@ -94,6 +96,14 @@ public final class KeyPath {
     /** Returns the key's value, or empty if the key is absent. */
     public Optional<Bytes> value() {
         return find(leaf, key).map(entry -> entry.isLarge() ? largeValue : entry.requireValue());
+    }
+
+    /** Counts the entries that these paths disclose besides their own keys, because each contains a whole leaf. */
+    public static int countOtherEntries(List<KeyPath> paths) {
+        Set<Bytes> others = new HashSet<>();
+        paths.forEach(path -> path.leaf.entries().forEach(entry -> others.add(entry.key())));
+        paths.forEach(path -> others.remove(StateTree.prefixedKey(StateTree.APPLICATION_KEYSPACE, path.key)));
+        return others.size();
     }
 
     /** Returns the root of the state, which the caller must compare with a trusted one. */

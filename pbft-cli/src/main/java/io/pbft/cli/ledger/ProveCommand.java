@@ -2,9 +2,11 @@ package io.pbft.cli.ledger;
 
 import io.pbft.audit.history.ProvenKey;
 import io.pbft.audit.observer.KeyProofClient;
+import io.pbft.checkpoint.tree.KeyPath;
 import io.pbft.cli.cluster.HeadFile;
 import io.pbft.cli.support.InputFile;
 import io.pbft.cli.support.NewFile;
+import io.pbft.cli.support.RiskOptions;
 import io.pbft.cli.text.Encoding;
 import io.pbft.client.Receipt;
 import io.pbft.crypto.Bytes;
@@ -24,9 +26,12 @@ import java.io.InputStream;
 import java.io.PrintWriter;
 import java.io.UncheckedIOException;
 import java.nio.file.Path;
+import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.Callable;
+import java.util.stream.Stream;
 import picocli.CommandLine.Command;
+import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Model.CommandSpec;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
@@ -38,8 +43,8 @@ import picocli.CommandLine.Spec;
         description = {
             "Create a proof about an operation, an earlier head or a key.",
             "The proof refers to the newest head of the copy. Check it with pbft verify, because this command"
-                    + " verifies no signatures. A proof about a key needs an observer, and discloses up to 16"
-                    + " other entries of the state."
+                    + " verifies no signatures. A proof about a key needs an observer. It usually discloses other"
+                    + " entries of the state, which is a risk that you must accept."
         },
         footer = {
             "Examples:",
@@ -101,6 +106,9 @@ final class ProveCommand implements Callable<Integer> {
     @Option(names = "--out", paramLabel = "FILE", required = true, description = "The file to create.")
     private Path out;
 
+    @Mixin
+    private RiskOptions risks;
+
     @Override
     public Integer call() {
         if (receiptFile.stream().count()
@@ -124,6 +132,7 @@ final class ProveCommand implements Callable<Integer> {
                     : receiptFile.isPresent()
                             ? proveInclusion(prover, new InputFile(receiptFile.get()))
                             : prover.consistency(HeadFile.read(olderHeadFile.orElseThrow()));
+            risks.confirm(proof instanceof LedgerProof.Key key ? disclosureRisks(key) : List.of());
             NewFile.write(out, file -> prover.write(proof, fromEra, file));
             PrintWriter report = spec.commandLine().getOut();
             report.println("Wrote " + out + " for the head at sequence number "
@@ -138,6 +147,16 @@ final class ProveCommand implements Callable<Integer> {
         } catch (UncheckedIOException e) {
             throw CliException.unreachable(TerminalText.escapeLine("" + e.getMessage()), e);
         }
+    }
+
+    private static List<String> disclosureRisks(LedgerProof.Key proof) {
+        int others = KeyPath.countOtherEntries(
+                Stream.concat(Stream.of(proof.path()), proof.related().stream()).toList());
+        return others == 0
+                ? List.of()
+                : List.of("The proof also discloses " + others + (others == 1 ? " other entry" : " other entries")
+                        + " of the state, which can belong to any client or service. If its recipient may not read"
+                        + " the whole state, send the receipt of a read instead.");
     }
 
     private static LedgerProof proveInclusion(LedgerProver prover, InputFile file) {

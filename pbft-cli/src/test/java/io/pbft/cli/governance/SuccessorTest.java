@@ -146,7 +146,7 @@ class SuccessorTest {
                     "--predecessor-genesis=" + oldGenesis);
             assertThat(observer.get("/status").path("predecessor").asText()).contains("in era 1");
             Path proof = orgs.newMail();
-            TestToken.pass("ledger", "prove", observer.url(), "--key", "birch/0001", "--out", proof);
+            TestToken.pass("ledger", "prove", observer.url(), "--key", "birch/0001", "--out", proof, "--accept-risks");
             assertThat(CommandRun.of("verify", "--config", genesis, proof).out())
                     .contains("gamma-1");
             orgs.shell(

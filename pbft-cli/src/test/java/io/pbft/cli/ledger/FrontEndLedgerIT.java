@@ -130,7 +130,8 @@ class FrontEndLedgerIT {
 
             CommandRun forgotten = TestToken.run("ledger", "prove", url, "--key", "rent", "--out", proof);
             assertThat(forgotten.err()).contains("present in \"etcd\"");
-            TestToken.pass("ledger", "prove", url, "--service", "etcd", "--key", "rent", "--out", proof);
+            TestToken.pass(
+                    "ledger", "prove", url, "--service", "etcd", "--key", "rent", "--out", proof, "--accept-risks");
         }
         assertThat(run("verify", "--config", genesis, proof)).contains("of the service etcd is present", "\"800\"");
     }

@@ -28,6 +28,7 @@ import java.io.ByteArrayOutputStream;
 import java.io.IOException;
 import java.net.InetAddress;
 import java.net.InetSocketAddress;
+import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
@@ -36,6 +37,7 @@ import java.util.Optional;
 import java.util.Queue;
 import java.util.concurrent.ConcurrentLinkedQueue;
 import java.util.function.UnaryOperator;
+import java.util.stream.Stream;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
@@ -180,6 +182,16 @@ class ProveCommandTest {
     }
 
     @Test
+    void proofThatDisclosesOtherEntriesIsARisk() throws IOException {
+        CommandRun refused = runWithObserver(key -> key, "--key", "greeting");
+        assertFails(refused, Exit.NEGATIVE_RESULT, "--accept-risks");
+        assertThat(refused.err()).as("four keys and a system entry").contains("5 other entries");
+
+        proveWithObserver(key -> key, "--key", "greeting");
+        assertThat(Files.readString(proof, StandardCharsets.ISO_8859_1)).contains("alice", "100");
+    }
+
+    @Test
     void rejectsAnObserversProofForADifferentKey() throws IOException {
         CommandRun run = proveWithObserver(key -> Bytes.utf8("missing"), "--key", "greeting");
 
@@ -306,6 +318,12 @@ class ProveCommandTest {
     }
 
     private CommandRun proveWithObserver(UnaryOperator<Bytes> provenKey, Object... options) throws IOException {
+        return runWithObserver(
+                provenKey,
+                Stream.concat(Stream.of(options), Stream.of("--accept-risks")).toArray());
+    }
+
+    private CommandRun runWithObserver(UnaryOperator<Bytes> provenKey, Object... options) throws IOException {
         HttpServer observer = HttpServer.create(new InetSocketAddress(InetAddress.getByName("127.0.0.1"), 0), 0);
         observer.createContext("/", exchange -> {
             String[] query = exchange.getRequestURI().getQuery().split("[=&]", -1);

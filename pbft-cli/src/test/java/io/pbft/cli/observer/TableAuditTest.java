@@ -163,8 +163,9 @@ public class TableAuditTest {
     }
 
     private CommandRun prove(String url, String table, String key, String file) {
+        String out = "--out=" + work.resolve(file);
         return TestToken.run(
-                "ledger", "prove", url, "--service=bank", "--table", table, "--key", key, "--out", work.resolve(file));
+                "ledger", "prove", url, "--service=bank", "--table", table, "--key", key, out, "--accept-risks");
     }
 
     private void checkProofs(String url) {

@@ -156,8 +156,9 @@ class ObserverIT {
             assertThat(HeadFrames.era(proof.head())).isEqualTo(5);
             CommandRun replay = replay(first.url);
             assertThat(replay.out()).as(replay.err()).contains("Reproduced the certified state root");
-            TestToken.pass("ledger", "prove", first.url, "--key", "missing", "--out", temp.resolve("absent.proof"));
-            run("verify", "--config", genesisFile, temp.resolve("absent.proof"));
+            Path absence = temp.resolve("absent.proof");
+            TestToken.pass("ledger", "prove", first.url, "--key", "missing", "--out", absence, "--accept-risks");
+            run("verify", "--config", genesisFile, absence);
             assertThat(Json.parse(first.get("/history?hex=6b")).findValuesAsText("valueText"))
                     .as("the changes before and after the restart")
                     .startsWith("\"three\"")
