@@ -201,7 +201,10 @@ final class SpaceReclaimer {
      *     the stable one
      */
     <T> T withSpace(long firstRetained, long bytes, BooleanSupplier isUrgent, Supplier<T> write) {
-        reserve.growForRestart(env.fileBytes(), JOURNAL_HEADROOM_BYTES);
+        // A shrinking state releases the reserve, so each of its checkpoints could write and delete the whole file.
+        if (!env.read(tables::checkpoints).isShrinking(0)) {
+            reserve.growForRestart(env.fileBytes(), JOURNAL_HEADROOM_BYTES);
+        }
         for (boolean isFirst = true; ; isFirst = false) {
             try {
                 if (isFirst) {

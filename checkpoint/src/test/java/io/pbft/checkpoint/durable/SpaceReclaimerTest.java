@@ -1,7 +1,11 @@
 package io.pbft.checkpoint.durable;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.mockito.Mockito.doAnswer;
 import static org.mockito.Mockito.mock;
+import static org.mockito.Mockito.never;
+import static org.mockito.Mockito.spy;
+import static org.mockito.Mockito.verify;
 import static org.mockito.Mockito.when;
 
 import io.pbft.checkpoint.StorageFailure;
@@ -17,6 +21,7 @@ import java.util.List;
 import java.util.Random;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.atomic.AtomicLong;
+import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
@@ -52,6 +57,35 @@ class SpaceReclaimerTest {
                 return attempts.get();
             });
             assertThat(successfulAttempt).isEqualTo(2);
+        }
+    }
+
+    /** The disk has just enough space for the reserve, but not for the reserve and the next checkpoint. */
+    @Test
+    void reserveGrowsOnlyOnceTheStateHasStoppedShrinking(@TempDir Path directory) {
+        AtomicLong spareBytes = new AtomicLong(100L << 30);
+        DiskSpaceReserve reserve = spy(new DiskSpaceReserve(directory));
+        doAnswer(call -> spareBytes.get() - reserve.reservedBytes())
+                .when(reserve)
+                .diskFreeBytes();
+        StateFileCheck check = new StateFileCheck();
+        TransactionLimit part = new TransactionLimit(LmdbStateStore.TRANSACTION_BYTES, () -> {});
+        try (LmdbEnvironment env =
+                LmdbEnvironment.open(directory, "the state", 1 << 30, StateTables.TABLES_MAX, check)) {
+            StateTables tables = new StateTables(StateFileSetup.prepare(env, check, part));
+            SpaceReclaimer reclaimer = new SpaceReclaimer(env, tables, reserve, Runnable::run, () -> {});
+            StateInstaller installer = new StateInstaller(env, tables, part, Runnable::run, () -> {});
+            addAndDeleteMostKeys(new CheckpointWriter(env, tables, installer, reclaimer, part.bytes(), Runnable::run));
+            spareBytes.set(162 << 20);
+
+            for (int checkpoint = 0; checkpoint < 2; checkpoint++) {
+                reclaimer.withSpace(1, 8 * WRITE_BYTES, () -> true, () -> true);
+            }
+            verify(reserve, never()).release();
+
+            reclaimer.commitAndFreePages(txn -> reclaimer.discardOldCheckpoints(txn, 2, 0));
+            reclaimer.withSpace(2, 8 * WRITE_BYTES, () -> false, () -> true);
+            assertThat(reserve.reservedBytes()).isEqualTo(128 << 20);
         }
     }
 
