@@ -44,7 +44,8 @@ public record RepairStore(ReplicaFolder folder) {
 
     public void offer(RepairFile file) {
         DurableFile.writePrivate(offered(), file.encode().toByteArray());
-        DurableFile.copyOwner(folder.key(), offered());
+        // The key may belong to root, but the replica has created its state.
+        DurableFile.copyOwner(folder.state(), offered());
     }
 
     /** Returns whether the replica has accepted exactly this repair with these approvals, and not yet archived it. */
