@@ -151,6 +151,13 @@ class EncryptedKeysTest {
         assertThat(client).content().contains(ENCRYPTED);
         assertThat(KeyFiles.readPrivate(client, Passphrase.read(file))).isNotEqualTo(before);
 
+        // The passphrase may be only the administrator's, so the command must leave no next key behind.
+        replicas.stop(1);
+        assertThat(errorOf("key rotate replica-1 --dir " + dir + " " + option)).contains("Nothing was changed");
+        assertThat(dir.resolve("replica-1/key.next.pem")).doesNotExist();
+        replicas.start(dir, 1, new KvStateMachine());
+        replicas.awaitConnected();
+
         // The replicas of this process have no passphrase once the command has ended.
         String next = run("key", "generate", "--dir", dir, "replica-1", option);
         assertThat(CommandRun.of("key", "rotate", "--dir", dir, "replica-1", "--public-key", next)

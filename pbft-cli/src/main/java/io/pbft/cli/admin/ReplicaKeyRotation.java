@@ -6,6 +6,7 @@ import io.pbft.cli.cluster.UnassignedKeyStore;
 import io.pbft.client.admin.internal.Reconfiguration;
 import io.pbft.crypto.Ed25519;
 import io.pbft.crypto.KeyFiles;
+import io.pbft.crypto.ProcessPassphrase;
 import io.pbft.crypto.PublicKey;
 import io.pbft.protocol.ClusterConfig.ReplicaInfo;
 import io.pbft.replica.server.ReplicaFolder;
@@ -60,6 +61,7 @@ final class ReplicaKeyRotation {
         ReplicaFolder local = ReplicaFolder.of(clusterDirectory.path(), replicaId);
         if (suppliedKey.isEmpty()) {
             requireRunsFromHere(local, force);
+            requireNoNewPassphrase(local);
         } else {
             session.requireUnusedKey(suppliedKey.get(), session.readRegistry());
             if (!force) {
@@ -111,6 +113,17 @@ final class ReplicaKeyRotation {
         }
         throw CliException.usage("cannot generate the new key of replica " + replicaId + " here: " + problem + ". Run '"
                 + keyGenerateCommandLine() + "' on its machine, then repeat this command with --public-key");
+    }
+
+    /** The command's passphrase may be only the administrator's, and a next key is never replaced once it exists. */
+    private void requireNoNewPassphrase(ReplicaFolder local) {
+        if (!Files.exists(local.nextKey())
+                && KeyFiles.passphraseOf(local.key()).isEmpty()
+                && ProcessPassphrase.get().isPresent()) {
+            throw CliException.usage("cannot rotate " + local.key() + ", because it is not encrypted, so the replica"
+                    + " may lack the passphrase of the new key. Run '" + keyGenerateCommandLine() + "', with a"
+                    + " passphrase only if the replica has it, and repeat this command. Nothing was changed");
+        }
     }
 
     void requireReplicaHasKey(PublicKey key) {
