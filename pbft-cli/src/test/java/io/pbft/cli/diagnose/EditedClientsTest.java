@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import com.fasterxml.jackson.databind.node.ObjectNode;
+import io.pbft.checkpoint.io.Directories;
 import io.pbft.cli.CommandRun;
 import io.pbft.cli.Eventually;
 import io.pbft.cli.Replicas;
@@ -24,6 +25,7 @@ import io.pbft.protocol.membership.AdminOperation;
 import io.pbft.protocol.membership.AdminResult;
 import io.pbft.replica.kv.KvStateMachine;
 import io.pbft.replica.server.NewCluster;
+import io.pbft.replica.server.ServerOptions;
 import io.pbft.support.text.Json;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -126,6 +128,25 @@ class EditedClientsTest {
 
         assertThatThrownBy(() -> restartWith(original, EditedClientsTest::deleteClient))
                 .isInstanceOf(ConfigException.class);
+    }
+
+    /** Until it has fetched the state, a replica on a new disk knows only the clients of its first file. */
+    @Test
+    void rejoinWithAnEditedFileCannotExcludeTheCorrectOne() throws IOException {
+        String original = Files.readString(file);
+        Path key = dir.resolve("replica-3/key.pem");
+        Bytes privateKey = KeyFiles.readPrivate(key);
+        replicas.stop(3);
+        Directories.delete(dir.resolve("replica-3"));
+        Files.createDirectory(dir.resolve("replica-3"));
+        KeyFiles.writePrivate(key, privateKey);
+        ObjectNode edited = Json.parse(original);
+        deleteClient(edited);
+        Files.writeString(file, edited.toString());
+        replicas.start(dir, 3, new KvStateMachine(), ServerOptions.DEFAULT.withRejoin(true));
+        assertThat(doctor()).contains("REJOINING");
+
+        restartWith(original, json -> {});
     }
 
     @Test

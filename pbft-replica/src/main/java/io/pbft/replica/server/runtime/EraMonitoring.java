@@ -53,7 +53,7 @@ final class EraMonitoring {
         this.clusterMonitor = context.resources.add(new ClusterMonitor(
                 context.id, context.cluster, transport::send, this::status, context.directory.path()));
         ReplicaDriver driver = context.driver();
-        RegistryReporter registry = new RegistryReporter(driver, configuration.editGuard());
+        RegistryReporter registry = new RegistryReporter(driver, loop::report, configuration.editGuard());
         loop.setOnReport(registry::update);
         clusterMonitor.setSettingsSource(registry::settings);
         clusterMonitor.setHighestCommitSource(() -> highestCommit(driver));
