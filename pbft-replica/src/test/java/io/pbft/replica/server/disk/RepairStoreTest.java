@@ -23,7 +23,8 @@ class RepairStoreTest {
     @EnabledOnOs(OS.LINUX)
     void offeredRepairBelongsToTheReplicaAlthoughRootOwnsItsKey(@TempDir Path directory) throws IOException {
         ReplicaFolder folder = new ReplicaFolder(directory);
-        assumeTrue(Files.getAttribute(Files.createFile(folder.key()), "unix:uid").equals(0), "this user is not root");
+        assumeTrue(
+                Files.getAttribute(Files.createFile(folder.key()), "unix:uid").equals(0), "this user is not root");
         Files.setAttribute(Files.createDirectory(folder.state()), "unix:uid", REPLICA_UID);
         RepairFile repair = mock(RepairFile.class);
         when(repair.encode()).thenReturn(Bytes.utf8("repair"));
