@@ -73,8 +73,8 @@ final class CheckpointWriter {
      *
      * @param changes changes with distinct keys, which this method sorts
      * @param firstKept the checkpoints before this sequence number are discarded
-     * @param isDiscarded selects further checkpoints to discard. They would otherwise pile up after an old one that a
-     *     peer keeps fetching, and slow down every write and lookup
+     * @param isDiscarded selects further checkpoints to discard. They would otherwise pile up while a peer keeps
+     *     fetching an old checkpoint, and slow down every write and lookup
      * @param onCorrupt receives corrupt records that the checkpoint did not need
      */
     Digest write(

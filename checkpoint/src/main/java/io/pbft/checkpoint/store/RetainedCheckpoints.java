@@ -87,7 +87,7 @@ public final class RetainedCheckpoints {
 
     /**
      * Returns a snapshot that selects the discarded checkpoints, including those after {@link #oldestSeq}. It never
-     * selects one that is still being written.
+     * selects a checkpoint that is still being written.
      */
     public LongPredicate discarded() {
         Set<Long> retained = Set.copyOf(seqs);

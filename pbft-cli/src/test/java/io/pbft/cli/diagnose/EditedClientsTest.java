@@ -130,7 +130,7 @@ class EditedClientsTest {
                 .isInstanceOf(ConfigException.class);
     }
 
-    /** Until it has fetched the state, a replica on a new disk knows only the clients of its first file. */
+    /** Until it has fetched the state, a replica on a new disk has only the clients of its first file. */
     @Test
     void rejoinWithAnEditedFileCannotExcludeTheCorrectOne() throws IOException {
         String original = Files.readString(file);
