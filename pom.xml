@@ -558,8 +558,9 @@
         <!-- Limited inlining lets the optimizing compiler finish sooner. -->
         <test.jvm.optimizing>-XX:MaxInlineLevel=6 -XX:MaxRecursiveInlineLevel=0 -XX:InlineSmallCode=700 -XX:FreqInlineSize=75</test.jvm.optimizing>
         <!--
-          Tests of clusters spend most of their time in TLS handshakes, so they optimize only the cryptography. Without the last
-          flag, the JVM would announce the directives on Surefire's channel.
+          Tests of clusters spend most of their time in TLS handshakes, so they optimize only the cryptography, and the
+          services that loop until they reach a work limit. Without the last flag, the JVM would announce the directives on
+          Surefire's channel.
         -->
         <test.jvm.compiler>${test.jvm.optimizing} -XX:+UnlockDiagnosticVMOptions "-XX:CompilerDirectivesFile=${maven.multiModuleProjectDirectory}/tools/test-tiers/compiler.json" -XX:-DisplayVMOutput</test.jvm.compiler>
       </properties>
