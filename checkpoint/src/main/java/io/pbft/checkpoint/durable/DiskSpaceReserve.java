@@ -31,7 +31,7 @@ final class DiskSpaceReserve {
      * The space that a replica needs before it can order a deletion, however small its state is. The view change after a restart
      * journals the whole log again, and the next checkpoint stores the log's values with their events.
      */
-    private static final long RESTART_BYTES = 3 * Limits.LOG_BYTES_MAX + (8 << 20);
+    static final long RESTART_BYTES = 3 * Limits.LOG_BYTES_MAX + (8 << 20);
 
     /** With more free space, several checkpoints remain in which to reserve {@link #RESTART_BYTES}. */
     private static final long SCARCE_BYTES = 1L << 30;
@@ -78,13 +78,13 @@ final class DiskSpaceReserve {
      * Grows the second file to {@link #RESTART_BYTES} if space is becoming scarce. The space that must remain free exceeds the
      * first file, so this does not take back a reserve that was just released.
      */
-    void growForRestart(long stateBytes, long journalHeadroomBytes) {
+    void growForRestart(long stateBytes, long headroomBytes) {
         long size = secondFile.length();
         long free = diskFreeBytes();
         if (mayGrow
                 && size < RESTART_BYTES
                 && free < SCARCE_BYTES
-                && free - (RESTART_BYTES - size) > Math.max(journalHeadroomBytes, 3 * fullFileBytes(stateBytes))) {
+                && free - (RESTART_BYTES - size) > Math.max(headroomBytes, 3 * fullFileBytes(stateBytes))) {
             fillWithRandomBytes(secondFile, size, RESTART_BYTES);
         }
     }

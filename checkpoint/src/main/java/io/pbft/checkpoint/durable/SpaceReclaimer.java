@@ -29,6 +29,12 @@ final class SpaceReclaimer {
     /** The free space that is left to the journal, which is two of its segments. */
     private static final long JOURNAL_HEADROOM_BYTES = 32L << 20;
 
+    /**
+     * The free space that must remain if the reserve grows while the state shrinks. Such a state releases a reserve
+     * that exceeds the free space, so with less, each checkpoint could write and delete the whole file.
+     */
+    private static final long SHRINKING_HEADROOM_BYTES = 2 * DiskSpaceReserve.RESTART_BYTES;
+
     /** Moving records needs free space itself, so this fraction of the file is kept available. */
     private static final int HEADROOM_DIVISOR = 16;
 
@@ -201,10 +207,8 @@ final class SpaceReclaimer {
      *     the stable one
      */
     <T> T withSpace(long firstRetained, long bytes, BooleanSupplier isUrgent, Supplier<T> write) {
-        // A shrinking state releases the reserve, so each of its checkpoints could write and delete the whole file.
-        if (!env.read(tables::checkpoints).isShrinking(0)) {
-            reserve.growForRestart(env.fileBytes(), JOURNAL_HEADROOM_BYTES);
-        }
+        boolean isShrinking = env.read(tables::checkpoints).isShrinking(0);
+        reserve.growForRestart(env.fileBytes(), isShrinking ? SHRINKING_HEADROOM_BYTES : JOURNAL_HEADROOM_BYTES);
         for (boolean isFirst = true; ; isFirst = false) {
             try {
                 if (isFirst) {

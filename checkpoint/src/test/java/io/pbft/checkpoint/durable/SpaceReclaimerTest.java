@@ -21,9 +21,9 @@ import java.util.List;
 import java.util.Random;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.atomic.AtomicLong;
-import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /** Tests the recovery from a failed write on a disk that other programs also use. */
@@ -60,9 +60,13 @@ class SpaceReclaimerTest {
         }
     }
 
-    /** The disk has just enough space for the reserve, but not for the reserve and the next checkpoint. */
-    @Test
-    void reserveGrowsOnlyOnceTheStateHasStoppedShrinking(@TempDir Path directory) {
+    /**
+     * With 162 MiB, the reserve fits, but the next checkpoint would release it. With 500 MiB it must grow, because a
+     * state transfer can fill the disk while the stored checkpoints still show a shrinking state.
+     */
+    @ParameterizedTest
+    @CsvSource({"162, 0", "500, 128"})
+    void reserveOfAShrinkingStateGrowsOnlyIfItCanStay(long spareMib, long reservedMib, @TempDir Path directory) {
         AtomicLong spareBytes = new AtomicLong(100L << 30);
         DiskSpaceReserve reserve = spy(new DiskSpaceReserve(directory));
         doAnswer(call -> spareBytes.get() - reserve.reservedBytes())
@@ -76,12 +80,13 @@ class SpaceReclaimerTest {
             SpaceReclaimer reclaimer = new SpaceReclaimer(env, tables, reserve, Runnable::run, () -> {});
             StateInstaller installer = new StateInstaller(env, tables, part, Runnable::run, () -> {});
             addAndDeleteMostKeys(new CheckpointWriter(env, tables, installer, reclaimer, part.bytes(), Runnable::run));
-            spareBytes.set(162 << 20);
+            spareBytes.set(spareMib << 20);
 
             for (int checkpoint = 0; checkpoint < 2; checkpoint++) {
                 reclaimer.withSpace(1, 8 * WRITE_BYTES, () -> true, () -> true);
             }
             verify(reserve, never()).release();
+            assertThat(reserve.reservedBytes() >> 20).isEqualTo(reservedMib);
 
             reclaimer.commitAndFreePages(txn -> reclaimer.discardOldCheckpoints(txn, 2, 0));
             reclaimer.withSpace(2, 8 * WRITE_BYTES, () -> false, () -> true);
