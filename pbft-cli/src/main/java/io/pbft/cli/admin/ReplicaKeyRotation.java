@@ -10,11 +10,15 @@ import io.pbft.crypto.ProcessPassphrase;
 import io.pbft.crypto.PublicKey;
 import io.pbft.protocol.ClusterConfig.ReplicaInfo;
 import io.pbft.replica.server.ReplicaFolder;
+import io.pbft.replica.server.files.DurableFile;
 import io.pbft.replica.server.status.HealthReport;
 import io.pbft.replica.server.status.ProbeResult;
 import io.pbft.support.CliException;
+import io.pbft.support.text.Phrases;
+import java.io.IOException;
 import java.io.PrintWriter;
 import java.nio.file.Files;
+import java.nio.file.Path;
 import java.security.SecureRandom;
 import java.util.List;
 import java.util.Optional;
@@ -44,8 +48,19 @@ final class ReplicaKeyRotation {
         if (!Files.exists(replica.nextKey())) {
             KeyFiles.writePrivate(
                     replica.nextKey(), Ed25519.newPrivateKey(new SecureRandom()), KeyFiles.passphraseOf(replica.key()));
+            if (Files.isDirectory(replica.state()) && belongsToRoot(replica.nextKey())) {
+                DurableFile.copyOwner(replica.state(), replica.nextKey());
+            }
         }
         return UnassignedKeyStore.publicKeyOf(replica.nextKey());
+    }
+
+    private static boolean belongsToRoot(Path file) {
+        try {
+            return Files.getAttribute(file, "unix:uid").equals(0);
+        } catch (IOException e) {
+            throw CliException.usage("cannot read the owner of " + file + ": " + Phrases.describeFileError(e), e);
+        }
     }
 
     /**
