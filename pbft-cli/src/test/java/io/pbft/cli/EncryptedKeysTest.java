@@ -106,6 +106,18 @@ class EncryptedKeysTest {
         assertThat(dir.resolve("new-keys/" + key + ".pem")).content().contains(ENCRYPTED);
     }
 
+    @Test
+    void plainNextKeyIsNotReusedAfterTheReplicasKeyWasEncrypted() throws IOException {
+        String leftover = run("key", "generate", "--dir", dir, "replica-1");
+        encrypt(dir.resolve("replica-1/key.pem"));
+
+        assertThat(errorOf("key generate replica-1 --dir " + dir + " " + option))
+                .contains("key.next.pem", "is not encrypted");
+
+        encrypt(dir.resolve("replica-1/key.next.pem"));
+        assertThat(run("key", "generate", "--dir", dir, "replica-1", option)).isEqualTo(leftover);
+    }
+
     /** Under systemd, only the replica's unit has the passphrase. */
     @Test
     void doctorWithoutThePassphraseStillFindsALostJournal() throws IOException {

@@ -74,7 +74,7 @@ public final class KeyRotation {
             }
             KeyFiles.writePrivate(nextKeyFile, Ed25519.newPrivateKey(new SecureRandom()), passphrase);
         }
-        PublicKey key = new Ed25519().signer(KeyFiles.readPrivate(nextKeyFile)).publicKey();
+        PublicKey key = readNextKey(keyFile, nextKeyFile);
         long number = before.configuration();
         if (key.equals(before.key())) {
             replicas.updateClusterJson(now);
@@ -96,6 +96,18 @@ public final class KeyRotation {
         }
         replaceKeyFile();
         return number;
+    }
+
+    /** Rejects a plain next key that was left over when its owner encrypted the current key. */
+    static PublicKey readNextKey(Path current, Path next) {
+        PublicKey key = new Ed25519().signer(KeyFiles.readPrivate(next)).publicKey();
+        if (KeyFiles.passphraseOf(next).isEmpty()
+                && KeyFiles.passphraseOf(current).isPresent()) {
+            throw CliException.usage("cannot use " + next + " from an earlier attempt, because it is not encrypted and"
+                    + " would replace an encrypted key. If no rotation to it was submitted or proposed, delete it."
+                    + " Otherwise, encrypt it with 'openssl pkcs8 -topk8 -scrypt'. Then repeat this command");
+        }
+        return key;
     }
 
     /**

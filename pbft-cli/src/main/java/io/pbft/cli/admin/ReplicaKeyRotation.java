@@ -2,7 +2,6 @@ package io.pbft.cli.admin;
 
 import io.pbft.cli.cluster.ClusterDirectory;
 import io.pbft.cli.cluster.StatusResult;
-import io.pbft.cli.cluster.UnassignedKeyStore;
 import io.pbft.client.admin.internal.Reconfiguration;
 import io.pbft.crypto.Ed25519;
 import io.pbft.crypto.KeyFiles;
@@ -52,7 +51,7 @@ final class ReplicaKeyRotation {
                 DurableFile.copyOwner(replica.state(), replica.nextKey());
             }
         }
-        return UnassignedKeyStore.publicKeyOf(replica.nextKey());
+        return KeyRotation.readNextKey(replica.key(), replica.nextKey());
     }
 
     private static boolean belongsToRoot(Path file) {

@@ -8,6 +8,7 @@ import io.pbft.crypto.Bytes;
 import io.pbft.crypto.Digest;
 import io.pbft.crypto.Ed25519;
 import io.pbft.crypto.KeyFiles;
+import io.pbft.crypto.Passphrase;
 import io.pbft.crypto.PublicKey;
 import io.pbft.protocol.Administrators;
 import io.pbft.protocol.Rights;
@@ -15,6 +16,8 @@ import io.pbft.protocol.membership.AdminResult;
 import io.pbft.protocol.membership.AdminResult.Verdict;
 import io.pbft.protocol.membership.Registration;
 import io.pbft.support.CliException;
+import java.io.IOException;
+import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
@@ -145,6 +148,23 @@ class KeyRotationTest {
             cluster.refusal = verdict;
             assertThatThrownBy(this::rotate).isInstanceOf(CliException.class);
             assertThat(publicKey(next)).as(verdict.toString()).isEqualTo(sent);
+        }
+    }
+
+    @Test
+    void plainPendingKeyDoesNotReplaceAnEncryptedKey() throws IOException {
+        interruptRotation();
+        Path passphrase = Files.writeString(Files.createTempFile(directory, "passphrase", ""), "correct horse");
+        Bytes seed = KeyFiles.readPrivate(file);
+        Files.delete(file);
+        Passphrase.setDefault(Passphrase.read(passphrase));
+        try {
+            KeyFiles.writePrivate(file, seed);
+
+            assertThatThrownBy(this::rotate).hasMessageContainingAll("next.pem", "is not encrypted");
+            assertThat(cluster.registered.key()).isEqualTo(publicKey(file)).isNotEqualTo(publicKey(next));
+        } finally {
+            Passphrase.setDefault(null);
         }
     }
 
