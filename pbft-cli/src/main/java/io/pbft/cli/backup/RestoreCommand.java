@@ -15,6 +15,7 @@ import io.pbft.gateway.KeyInheritance;
 import io.pbft.protocol.ClusterConfig;
 import io.pbft.protocol.membership.ClusterIds;
 import io.pbft.protocol.membership.RecoveredBatches;
+import io.pbft.replica.core.admin.ReconfigurationState;
 import io.pbft.replica.core.replicated.StoredSettings;
 import io.pbft.replica.server.disk.BackupFile;
 import io.pbft.replica.server.files.DurableFile;
@@ -103,6 +104,9 @@ public final class RestoreCommand implements Callable<Integer> {
     @Parameters(index = "0", paramLabel = "FILE", description = "The backup: a file, a pipe, or - for standard input.")
     private Path file;
 
+    /** The header is not signed, so only the state proves an adopted charter. A founding one follows from the ID. */
+    private boolean hasCharter;
+
     /** The restored backup and the sequence number at which the new cluster starts, and etcd's revision if it advanced. */
     private record RestoreResult(BackupCheck.VerifiedBackup backup, long startSeq, OptionalLong etcdRevision) {}
 
@@ -131,7 +135,7 @@ public final class RestoreCommand implements Callable<Integer> {
                         created -> restored[0] = restore(backup, work.path(), clusterDir, created));
                 phases.pause();
                 print(clusterDir, cluster, restored[0]);
-                if (source.charter().exists()) {
+                if (hasCharter) {
                     DurableFile.createMarker(clusterDir.droppedCharterMarker());
                 }
                 if (source.parameters().hasLedger()) {
@@ -164,9 +168,13 @@ public final class RestoreCommand implements Callable<Integer> {
                 new JournalReplay(plan, journal, spec.commandLine().getErr());
         BackupFile.EntrySummary totals = replay.load(in, work, phases);
         phases.start("checking the clients and their timers");
+        hasCharter = plan.header().cluster().charter().exists();
         try (TemporaryState state = new TemporaryState(work)) {
             state.store().scanDurable(true, Bytes.EMPTY, (key, value) -> {
-                clients.inspect(key, value.get());
+                StateView.Entry entry = new StateView.Entry(key, value.get());
+                clients.inspect(key, entry.value());
+                hasCharter |= ReconfigurationState.storedPlans(List.of(entry), 1).stream()
+                        .anyMatch(adopted -> adopted.plan().charter().exists());
                 return true;
             });
             timers.decide(state.store(), clients.revokedIds());
@@ -180,7 +188,6 @@ public final class RestoreCommand implements Callable<Integer> {
     }
 
     private void confirmRisks(BackupCheck.VerifiedBackup verified, ClusterDirectory.Layout planned) {
-        ClusterConfig source = verified.header().cluster();
         List<String> found = new ArrayList<>(verified.warnings());
         if (verified.journal().coverage().isUpToDate() && !verified.isUpToDate()) {
             found.add("The backup may be from a release before 0.7.0, which did not record whether its replica was"
@@ -188,7 +195,7 @@ public final class RestoreCommand implements Callable<Integer> {
                     + " stop their replicas, back up each one with this release, and use --other-backup.");
         }
         found.addAll(RiskOptions.wildcardRisks(planned.replicaAddresses()));
-        if (source.charter().exists()) {
+        if (hasCharter) {
             found.add("The cluster will be restored without its charter, so one administrator will control the data of"
                     + " all organizations. To keep the charter, found a successor with 'pbft genesis build --backup'.");
         }

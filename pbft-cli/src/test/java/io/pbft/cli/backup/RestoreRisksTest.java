@@ -9,18 +9,29 @@ import io.pbft.cli.PbftProcess;
 import io.pbft.cli.Replicas;
 import io.pbft.cli.cluster.ClusterDirectory;
 import io.pbft.cli.run.BuiltInServices;
+import io.pbft.client.admin.AdminClient;
+import io.pbft.crypto.Ed25519;
+import io.pbft.crypto.PublicKey;
 import io.pbft.protocol.ClusterConfig;
+import io.pbft.protocol.Era;
+import io.pbft.protocol.governance.Charter;
+import io.pbft.protocol.governance.Organization;
 import io.pbft.replica.server.NewCluster;
 import io.pbft.replica.server.ReplicaFolder;
+import io.pbft.replica.server.disk.BackupFile;
 import io.pbft.replica.server.files.RejoinMarker;
 import io.pbft.support.text.Json;
+import java.io.DataInputStream;
+import java.io.DataOutputStream;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.security.SecureRandom;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.List;
+import java.util.stream.IntStream;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.AutoClose;
 import org.junit.jupiter.api.BeforeAll;
@@ -194,6 +205,44 @@ class RestoreRisksTest {
                 CommandRun.of("restore", "--keep-clients", config, "--dir", restored, dir.resolve("4")),
                 "before 0.7.0");
         run("restore", "--keep-clients", config, "--dir", restored, dir.resolve("5"));
+    }
+
+    @Test
+    void backupCannotHideAnAdoptedCharter(@TempDir Path dir) throws IOException {
+        Path before = Files.createDirectory(dir.resolve("auditor")).resolve("cluster.json");
+        Files.writeString(before, NewCluster.local(4).in(dir).toJson());
+        start(replicas, dir);
+        replicas.awaitConnected();
+        run("put", "--dir", dir, "a", "1");
+        try (AdminClient admin = AdminClient.fromDirectory(dir)) {
+            admin.adoptCharter(
+                    3,
+                    IntStream.range(0, 4)
+                            .mapToObj(id -> new Organization(id, "org" + id, newKey(), newKey(), List.of(id)))
+                            .toList());
+        }
+        replicas.awaitEra(1);
+        run("backup", "--dir", dir, "--id", 0, dir.resolve("backup"));
+        Path forged = dir.resolve("forged");
+        try (DataInputStream in = new DataInputStream(Files.newInputStream(dir.resolve("backup")));
+                DataOutputStream out = new DataOutputStream(Files.newOutputStream(forged))) {
+            BackupFile.Header head = BackupFile.readHeader(in);
+            ClusterConfig real = head.cluster();
+            Era era = real.era().withCharter(Charter.NONE);
+            ClusterConfig edited = new ClusterConfig(
+                    real.clusterId(), real.replicas(), real.clients(), real.parameters(), real.administrators(), era);
+            BackupFile.writeHeader(
+                    out, new BackupFile.Header(edited, head.checkpoint(), head.entryCount(), head.eraProofPages()));
+            in.transferTo(out);
+        }
+
+        assertRefused(CommandRun.of("restore", "--config", before, "--dir", restored, forged), "without its charter");
+        run("restore", "--accept-risks", "--config", before, "--dir", restored, forged);
+        assertThat(new ClusterDirectory(restored).droppedCharterMarker()).exists();
+    }
+
+    private static PublicKey newKey() {
+        return new Ed25519().signer(Ed25519.newPrivateKey(new SecureRandom())).publicKey();
     }
 
     private void assertRefused(CommandRun command, String warning) {

@@ -534,7 +534,7 @@ public final class ReconfigurationState {
     }
 
     /** Returns the adopted plans in a checkpoint from {@code fromEra} on, which must be at least 1. */
-    static List<Plan.Approved> storedPlans(List<StateView.Entry> entries, long fromEra) {
+    public static List<Plan.Approved> storedPlans(List<StateView.Entry> entries, long fromEra) {
         return entries.stream()
                 .filter(entry ->
                         SystemEntry.PLAN.matches(entry.key()) && entry.key().getLong(1) >= fromEra)
