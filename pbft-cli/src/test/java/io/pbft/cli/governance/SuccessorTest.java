@@ -219,7 +219,9 @@ class SuccessorTest {
         assertThat(orgs.run("acme2", "timer list")).contains("rent");
         assertThat(orgs.run("acme2", "config")).contains("ledger budget", "1073741824");
         assertThat(etcdRevision()).isGreaterThan(revision + 1_000_000);
-        assertThat(zxid()).isGreaterThan(zxid + (1L << 40));
+        // The first successor has already derived its zxid from the clock, so the second adds only one epoch.
+        assertThat(zxid).isGreaterThan(1L << 40);
+        assertThat(zxid()).isGreaterThanOrEqualTo(zxid + (1L << 32));
         orgs.run("acme2", "backup --id 0", orgs.newMail());
         replicas.stopAll();
         assertThat(audit("verify", oldLedger).out())
