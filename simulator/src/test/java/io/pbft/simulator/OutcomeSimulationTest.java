@@ -59,6 +59,13 @@ class OutcomeSimulationTest {
         assertSeedsPass(LongStream.rangeClosed(11, Long.getLong("outcome.seeds", 200)));
     }
 
+    /** A replica has missed the certificate of one outcome, deviated in the next, and then executed an unchained batch. */
+    @Test
+    @Tag("slow")
+    void repairDropsADeviationThatFollowsACertifiedOutcome() {
+        assertSeedsPass(LongStream.of(72));
+    }
+
     @Test
     void excludedBackupDelaysRepliesByLessThanAStatusInterval() {
         assertThat(ConfirmationDelay.firstViolation(1)).isEmpty();

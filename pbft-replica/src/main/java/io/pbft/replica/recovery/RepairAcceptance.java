@@ -99,7 +99,7 @@ public record RepairAcceptance(
 
     /** Checks the batches that are not chained (rule: repair keeps executed batches). */
     private boolean dropsExecutedBatch(RepairFile file) {
-        long heldSeq = firstHeldSeq();
+        long heldSeq = firstHeldSeq(file.outcomes());
         boolean isOutvoted = isOutvoted(file.outcomes());
         // If the repair drops the held outcome too, any peer that has confirmed it rejects the repair.
         return file.dropped().stream()
@@ -111,11 +111,19 @@ public record RepairAcceptance(
 
     /** Returns whether a certificate contradicts the first held outcome, which voids all later results of this replica. */
     boolean isOutvoted(OutcomeHistory known) {
-        long heldSeq = firstHeldSeq();
+        long heldSeq = firstHeldSeq(known);
+        return known.certifiedRecords().stream().anyMatch(each -> each.seq() == heldSeq);
+    }
+
+    /** Returns the first outcome that this replica would still hold if it had received the known certificates. */
+    long firstHeldSeq(OutcomeHistory known) {
         List<Digest> own =
                 outcomes.records().stream().map(OutcomeRecord::digest).toList();
-        return known.certifiedRecords().stream()
-                .anyMatch(each -> each.seq() == heldSeq && !own.contains(each.digest()));
+        long confirmedSeq = known.certifiedRecords().stream()
+                .filter(each -> own.contains(each.digest()))
+                .map(OutcomeRecord::seq)
+                .reduce(stableSeq, Math::max);
+        return RepairRules.firstHeldSeq(outcomes, confirmedSeq, signed, era, parameters);
     }
 
     long firstHeldSeq() {

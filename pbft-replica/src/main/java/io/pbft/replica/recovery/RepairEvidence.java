@@ -117,8 +117,9 @@ public final class RepairEvidence {
         long last = certifiedSeq();
         for (ReplicaHistory replica : replicas) {
             RepairAcceptance own = replica.acceptance();
-            boolean isConfirmed = own.firstHeldSeq() <= certifiedSeq() && !own.isOutvoted(outcomes);
-            last = batches.headMap(isConfirmed ? Long.MAX_VALUE : own.firstHeldSeq()).values().stream()
+            long heldSeq = own.firstHeldSeq(outcomes);
+            boolean isConfirmed = heldSeq <= certifiedSeq() && !own.isOutvoted(outcomes);
+            last = batches.headMap(isConfirmed ? Long.MAX_VALUE : heldSeq).values().stream()
                     .map(PreparedBatch::certificate)
                     .filter(batch -> replica.executed().contains(batch.seq(), batch.digest()))
                     .map(PreparedCertificate::seq)

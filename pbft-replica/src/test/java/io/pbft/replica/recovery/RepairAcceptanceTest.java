@@ -24,7 +24,7 @@ import java.util.Map;
 import java.util.Optional;
 import org.junit.jupiter.api.Test;
 
-/** The replica holds its outcome of sequence number 1, and has executed the unchained batch 2, which the repair drops. */
+/** The replica holds its outcome of sequence number 1, and has executed the batches 2 and 3, which the repair drops. */
 class RepairAcceptanceTest {
     private static final OutcomeRecord HELD = OutcomeRecord.of(1, Digest.ZERO, Digest.ZERO, out -> out.u8(1));
 
@@ -39,24 +39,43 @@ class RepairAcceptanceTest {
         assertThat(lossIfCertified(HELD)).contains(RepairAcceptance.DROPS_EXECUTED_BATCHES);
     }
 
+    @Test
+    void batchMayBeDroppedWithAHeldOutcomeThatFollowsACertifiedOne() {
+        OutcomeRecord second = OutcomeRecord.of(2, HELD.digest(), Digest.ZERO, out -> out.u8(1));
+        assertThat(lossIfCertified(HELD, List.of(HELD, second))).isEmpty();
+    }
+
+    @Test
+    void batchBetweenACertifiedOutcomeAndAHeldOneMustSurvive() {
+        OutcomeRecord third = OutcomeRecord.of(3, HELD.digest(), Digest.ZERO, out -> out.u8(1));
+        assertThat(lossIfCertified(HELD, List.of(HELD, third))).contains(RepairAcceptance.DROPS_EXECUTED_BATCHES);
+    }
+
     private static Optional<String> lossIfCertified(OutcomeRecord certified) {
-        Batch batch = batch(0, 1, "write");
-        PreparedCertificate prepared =
-                new PreparedCertificate(signed(new PrePrepare(0, 2, batch.digest(), 0)), List.of());
-        Map<Long, PreparedBatch> batches = Map.of(2L, new PreparedBatch(prepared, batch));
-        Repair repair = new Repair(Digest.ZERO, 0, 0, 2, 3, "", RepairFile.digests(0, batches), Optional.empty());
+        return lossIfCertified(certified, List.of(HELD));
+    }
+
+    private static PreparedBatch preparedWrite(long seq) {
+        Batch batch = batch(0, seq, "write");
+        return new PreparedBatch(
+                new PreparedCertificate(signed(new PrePrepare(0, seq, batch.digest(), 0)), List.of()), batch);
+    }
+
+    private static Optional<String> lossIfCertified(OutcomeRecord certified, List<OutcomeRecord> held) {
+        Map<Long, PreparedBatch> batches = Map.of(2L, preparedWrite(2), 3L, preparedWrite(3));
+        Repair repair = new Repair(Digest.ZERO, 0, 0, 2, 4, "", RepairFile.digests(0, batches), Optional.empty());
         OutcomeHistory carried = new OutcomeHistory(
                 List.of(certified), List.of(new OutcomeCertificate(1, certified.digest(), List.of())));
         RepairFile file = new RepairFile(
                 new ApprovedRepair(repair, List.of()), CheckpointCertificate.GENESIS, batches, List.of(), carried);
-        OutcomeHistory own = new OutcomeHistory(List.of(HELD), List.of());
-        ExecutedBatches executed = new ExecutedBatches(ByteBuffer.allocate(ExecutedBatches.BYTES), 2);
+        OutcomeHistory own = new OutcomeHistory(held, List.of());
+        ExecutedBatches executed = new ExecutedBatches(ByteBuffer.allocate(ExecutedBatches.BYTES), 3);
         return new RepairAcceptance(
                         CONFIG.era(),
                         CONFIG.parameters(),
                         VERIFIER,
                         0,
-                        List.of(prepared),
+                        batches.values().stream().map(PreparedBatch::certificate).toList(),
                         List.of(),
                         own,
                         Optional.empty(),
