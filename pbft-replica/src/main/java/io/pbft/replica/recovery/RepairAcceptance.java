@@ -112,18 +112,21 @@ public record RepairAcceptance(
     /** Returns whether a certificate contradicts the first held outcome, which voids all later results of this replica. */
     boolean isOutvoted(OutcomeHistory known) {
         long heldSeq = firstHeldSeq(known);
-        return known.certifiedRecords().stream().anyMatch(each -> each.seq() == heldSeq);
+        return known.certifiedRecords().stream().anyMatch(each -> each.seq() == heldSeq && !hasComputed(each));
     }
 
     /** Returns the first outcome that this replica would still hold if it had received the known certificates. */
     long firstHeldSeq(OutcomeHistory known) {
-        List<Digest> own =
-                outcomes.records().stream().map(OutcomeRecord::digest).toList();
+        long heldSeq = firstHeldSeq();
         long confirmedSeq = known.certifiedRecords().stream()
-                .filter(each -> own.contains(each.digest()))
+                .takeWhile(each -> each.seq() < heldSeq || hasComputed(each))
                 .map(OutcomeRecord::seq)
                 .reduce(stableSeq, Math::max);
         return RepairRules.firstHeldSeq(outcomes, confirmedSeq, signed, era, parameters);
+    }
+
+    private boolean hasComputed(OutcomeRecord outcome) {
+        return outcomes.records().stream().anyMatch(own -> own.digest().equals(outcome.digest()));
     }
 
     long firstHeldSeq() {

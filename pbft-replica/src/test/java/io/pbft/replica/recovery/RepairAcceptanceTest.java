@@ -42,17 +42,26 @@ class RepairAcceptanceTest {
     @Test
     void batchMayBeDroppedWithAHeldOutcomeThatFollowsACertifiedOne() {
         OutcomeRecord second = OutcomeRecord.of(2, HELD.digest(), Digest.ZERO, out -> out.u8(1));
-        assertThat(lossIfCertified(HELD, List.of(HELD, second))).isEmpty();
+        assertThat(lossIfCertified(List.of(HELD), List.of(HELD, second))).isEmpty();
     }
 
     @Test
     void batchBetweenACertifiedOutcomeAndAHeldOneMustSurvive() {
         OutcomeRecord third = OutcomeRecord.of(3, HELD.digest(), Digest.ZERO, out -> out.u8(1));
-        assertThat(lossIfCertified(HELD, List.of(HELD, third))).contains(RepairAcceptance.DROPS_EXECUTED_BATCHES);
+        assertThat(lossIfCertified(List.of(HELD), List.of(HELD, third))).contains(RepairAcceptance.DROPS_EXECUTED_BATCHES);
+    }
+
+    /** The replica has computed the second certified outcome during a repair that failed. */
+    @Test
+    void outvotedOutcomeCountsAlthoughALaterOneMatches() {
+        OutcomeRecord first = OutcomeRecord.of(1, Digest.ZERO, Digest.ZERO, out -> out.u8(2));
+        OutcomeRecord second = OutcomeRecord.of(2, first.digest(), Digest.ZERO, out -> out.u8(1));
+        assertThat(lossIfCertified(List.of(first, second), List.of(HELD, second)))
+                .isEmpty();
     }
 
     private static Optional<String> lossIfCertified(OutcomeRecord certified) {
-        return lossIfCertified(certified, List.of(HELD));
+        return lossIfCertified(List.of(certified), List.of(HELD));
     }
 
     private static PreparedBatch preparedWrite(long seq) {
@@ -61,11 +70,12 @@ class RepairAcceptanceTest {
                 new PreparedCertificate(signed(new PrePrepare(0, seq, batch.digest(), 0)), List.of()), batch);
     }
 
-    private static Optional<String> lossIfCertified(OutcomeRecord certified, List<OutcomeRecord> held) {
+    private static Optional<String> lossIfCertified(List<OutcomeRecord> certified, List<OutcomeRecord> held) {
+        OutcomeRecord last = certified.getLast();
         Map<Long, PreparedBatch> batches = Map.of(2L, preparedWrite(2), 3L, preparedWrite(3));
         Repair repair = new Repair(Digest.ZERO, 0, 0, 2, 4, "", RepairFile.digests(0, batches), Optional.empty());
         OutcomeHistory carried = new OutcomeHistory(
-                List.of(certified), List.of(new OutcomeCertificate(1, certified.digest(), List.of())));
+                certified, List.of(new OutcomeCertificate(last.seq(), last.digest(), List.of())));
         RepairFile file = new RepairFile(
                 new ApprovedRepair(repair, List.of()), CheckpointCertificate.GENESIS, batches, List.of(), carried);
         OutcomeHistory own = new OutcomeHistory(held, List.of());
