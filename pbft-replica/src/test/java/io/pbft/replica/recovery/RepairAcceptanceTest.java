@@ -48,7 +48,8 @@ class RepairAcceptanceTest {
     @Test
     void batchBetweenACertifiedOutcomeAndAHeldOneMustSurvive() {
         OutcomeRecord third = OutcomeRecord.of(3, HELD.digest(), Digest.ZERO, out -> out.u8(1));
-        assertThat(lossIfCertified(List.of(HELD), List.of(HELD, third))).contains(RepairAcceptance.DROPS_EXECUTED_BATCHES);
+        assertThat(lossIfCertified(List.of(HELD), List.of(HELD, third)))
+                .contains(RepairAcceptance.DROPS_EXECUTED_BATCHES);
     }
 
     /** The replica has computed the second certified outcome during a repair that failed. */
@@ -74,8 +75,8 @@ class RepairAcceptanceTest {
         OutcomeRecord last = certified.getLast();
         Map<Long, PreparedBatch> batches = Map.of(2L, preparedWrite(2), 3L, preparedWrite(3));
         Repair repair = new Repair(Digest.ZERO, 0, 0, 2, 4, "", RepairFile.digests(0, batches), Optional.empty());
-        OutcomeHistory carried = new OutcomeHistory(
-                certified, List.of(new OutcomeCertificate(last.seq(), last.digest(), List.of())));
+        OutcomeHistory carried =
+                new OutcomeHistory(certified, List.of(new OutcomeCertificate(last.seq(), last.digest(), List.of())));
         RepairFile file = new RepairFile(
                 new ApprovedRepair(repair, List.of()), CheckpointCertificate.GENESIS, batches, List.of(), carried);
         OutcomeHistory own = new OutcomeHistory(held, List.of());
@@ -85,7 +86,9 @@ class RepairAcceptanceTest {
                         CONFIG.parameters(),
                         VERIFIER,
                         0,
-                        batches.values().stream().map(PreparedBatch::certificate).toList(),
+                        batches.values().stream()
+                                .map(PreparedBatch::certificate)
+                                .toList(),
                         List.of(),
                         own,
                         Optional.empty(),
