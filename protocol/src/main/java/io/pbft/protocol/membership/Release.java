@@ -11,7 +11,8 @@ public enum Release {
     V0_7(5),
     V0_8(6),
     V0_9(6),
-    V0_10(7);
+    V0_10(7),
+    V0_11(7);
 
     /** The release of this build. */
     public static final Release CURRENT = values()[values().length - 1];
