@@ -391,11 +391,32 @@ class LauncherTest {
     }
 
     @Test
-    void rejectsAnOldMaven() throws Exception {
+    void buildsWithTheWrapperIfMavenIsTooOld() throws Exception {
+        Files.move(tools.resolve("mvn"), root.resolve("mvnw"));
         script(tools.resolve("mvn"), "#!/bin/sh\necho Apache Maven 3.9.11\n");
+        script(tools.resolve("unzip"), "#!/bin/sh\n");
         Run run = run(root.resolve("pbft"));
-        assertThat(run.exit()).isEqualTo(2);
-        assertThat(run.err()).contains("Maven 3.10 or newer").contains("3.9.11");
+        assertThat(run.exit()).as(run.err()).isEqualTo(7);
+        assertThat(run.err()).startsWith("building pbft").contains("./mvnw", "mvn is 3.9.11", "[2/9] pbft-crypto");
+        assertThat(builds()).hasSize(1);
+    }
+
+    @Test
+    void buildsWithTheWrapperIfMavenIsMissingAndUnzipIsInstalled() throws Exception {
+        Files.move(tools.resolve("mvn"), root.resolve("mvnw"));
+        String link = "for p in sh find mkdir sed tee grep touch cp mv rm; do ln -s \"$(command -v $p)\" tools; done";
+        assertThat(run(Path.of("sh"), "-ec", link).exit()).isZero();
+        String[] build = {"PATH=" + tools, "sh", root.resolve(BUILD).toString()};
+
+        Run withoutUnzip = run(Path.of("env"), build);
+        assertThat(withoutUnzip.exit()).isEqualTo(2);
+        assertThat(withoutUnzip.err()).contains("Maven 3.10 or newer", "no mvn on the PATH", "install unzip");
+
+        script(tools.resolve("unzip"), "#!/bin/sh\n");
+        Run run = run(Path.of("env"), build);
+        assertThat(run.exit()).as(run.err()).isZero();
+        assertThat(run.err()).contains("./mvnw", "no mvn on the PATH");
+        assertThat(root.resolve("pbft-cli/target/launcher/pbft.jar")).hasContent("built");
     }
 
     @Test
