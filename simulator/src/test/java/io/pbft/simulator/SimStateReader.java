@@ -36,23 +36,25 @@ record SimStateReader(ReplicaNode node) implements ReplicaHistory.StateReader {
     }
 
     private static Stream<StateEntry> entries(StateStore store, long seq, Bytes path) {
-        TreeNode node =
-                TreeInstall.decodeValidated(store.node(seq, path).orElseThrow().content());
-        if (node instanceof TreeNode.Inner inner) {
-            return IntStream.range(0, StateTree.FANOUT)
-                    .filter(i -> inner.child(i) != null)
-                    .boxed()
-                    .flatMap(i -> entries(store, seq, StateTree.childPath(path, i)));
-        }
-        List<TreeNode.LeafEntry> leaf = ((TreeNode.Leaf) node).entries();
-        return IntStream.range(0, leaf.size())
-                .mapToObj(i -> StateEntry.of(
-                        leaf.get(i).key(),
-                        leaf.get(i).isLarge()
-                                ? store.node(seq, StateTree.valuePath(path, i))
-                                        .orElseThrow()
-                                        .content()
-                                : leaf.get(i).requireValue()));
+        return switch (TreeInstall.decodeValidated(
+                store.node(seq, path).orElseThrow().content())) {
+            case TreeNode.Inner inner ->
+                IntStream.range(0, StateTree.FANOUT)
+                        .filter(i -> inner.child(i) != null)
+                        .boxed()
+                        .flatMap(i -> entries(store, seq, StateTree.childPath(path, i)));
+            case TreeNode.Leaf node -> {
+                List<TreeNode.LeafEntry> leaf = node.entries();
+                yield IntStream.range(0, leaf.size())
+                        .mapToObj(i -> StateEntry.of(
+                                leaf.get(i).key(),
+                                leaf.get(i).isLarge()
+                                        ? store.node(seq, StateTree.valuePath(path, i))
+                                                .orElseThrow()
+                                                .content()
+                                        : leaf.get(i).requireValue()));
+            }
+        };
     }
 
     @Override

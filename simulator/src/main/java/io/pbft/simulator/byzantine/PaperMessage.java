@@ -13,6 +13,7 @@ import io.pbft.protocol.message.Checkpoint;
 import io.pbft.protocol.message.CheckpointCertificate;
 import io.pbft.protocol.message.Commit;
 import io.pbft.protocol.message.NewView;
+import io.pbft.protocol.message.OutcomeVote;
 import io.pbft.protocol.message.Outline;
 import io.pbft.protocol.message.PrePrepare;
 import io.pbft.protocol.message.Prepare;
@@ -25,10 +26,10 @@ import io.pbft.protocol.message.client.ReadReply;
 import io.pbft.protocol.message.client.ReadRequest;
 import io.pbft.protocol.message.client.Reply;
 import io.pbft.protocol.message.client.Request;
-import io.pbft.protocol.message.client.SpreadRequest;
 import io.pbft.simulator.adversary.Message;
 import io.pbft.simulator.world.MessageHash;
 import io.pbft.simulator.world.MessageNames;
+import io.pbft.simulator.world.SignedPart;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
@@ -58,21 +59,8 @@ record PaperMessage(io.pbft.protocol.message.Message wire, NodeId origin, Byzant
         return type == Type.PRE_PREPARE ? created.withContents(List.of()) : created;
     }
 
-    private @Nullable Signed<?> signed() {
-        if (wire instanceof ProposedBatch proposed) {
-            return proposed.prePrepare();
-        } else if (wire instanceof Outline outline) {
-            return outline.prePrepare();
-        } else if (wire instanceof SpreadRequest spread) {
-            return spread.request();
-        } else if (wire instanceof Reply reply) {
-            return reply.root();
-        }
-        return wire instanceof Signed<?> signed ? signed : null;
-    }
-
     private @Nullable Statement statement() {
-        Signed<?> signed = signed();
+        Signed<?> signed = SignedPart.of(wire);
         return signed == null ? null : signed.statement();
     }
 
@@ -99,36 +87,37 @@ record PaperMessage(io.pbft.protocol.message.Message wire, NodeId origin, Byzant
 
     @Override
     public long view() {
-        if (statement() instanceof Vote vote) {
-            return vote.view();
-        } else if (statement() instanceof ViewChange change) {
-            return change.view();
-        } else if (statement() instanceof NewView newView) {
-            return newView.view();
-        }
-        return statement() instanceof ReplyRoot root ? root.view() : -1;
+        return switch (statement()) {
+            case Vote vote -> vote.view();
+            case ViewChange change -> change.view();
+            case NewView newView -> newView.view();
+            case ReplyRoot root -> root.view();
+            case Request _, Checkpoint _, OutcomeVote _ -> -1;
+            case null -> -1;
+        };
     }
 
     @Override
     public long seq() {
-        if (statement() instanceof Vote vote) {
-            return vote.seq();
-        } else if (statement() instanceof Checkpoint checkpoint) {
-            return checkpoint.seq();
-        }
-        return statement() instanceof ViewChange change ? change.stable().seq() : -1;
+        return switch (statement()) {
+            case Vote vote -> vote.seq();
+            case Checkpoint checkpoint -> checkpoint.seq();
+            case ViewChange change -> change.stable().seq();
+            case Request _, OutcomeVote _, NewView _, ReplyRoot _ -> -1;
+            case null -> -1;
+        };
     }
 
     @Override
     public Digest digest() {
-        if (statement() instanceof Vote vote) {
-            return vote.digest();
-        } else if (statement() instanceof Checkpoint checkpoint) {
-            return checkpoint.state();
-        } else if (statement() instanceof ViewChange change) {
-            return change.stable().state();
-        }
-        return statement() instanceof Request request ? request.digest() : Digest.ZERO;
+        return switch (statement()) {
+            case Vote vote -> vote.digest();
+            case Checkpoint checkpoint -> checkpoint.state();
+            case ViewChange change -> change.stable().state();
+            case Request request -> request.digest();
+            case OutcomeVote _, NewView _, ReplyRoot _ -> Digest.ZERO;
+            case null -> Digest.ZERO;
+        };
     }
 
     @Override
@@ -209,30 +198,30 @@ record PaperMessage(io.pbft.protocol.message.Message wire, NodeId origin, Byzant
     }
 
     private Message withHeader(long view, long seq, Digest digest, int replica) {
-        Statement old = statement();
-        if (old instanceof PrePrepare) {
-            Signed<PrePrepare> header = sign(new PrePrepare(view, seq, digest, replica));
-            if (wire instanceof Outline outline) {
-                return altered(new Outline(header, outline.partialBatch(), outline.omittedDigests()));
-            }
-            return altered(
-                    wire instanceof ProposedBatch proposed ? new ProposedBatch(header, proposed.batch()) : header);
-        } else if (old instanceof Prepare) {
-            return altered(sign(new Prepare(view, seq, digest, replica)));
-        } else if (old instanceof Commit) {
-            return altered(sign(new Commit(view, seq, digest, replica)));
-        } else if (old instanceof Checkpoint c) {
-            return altered(sign(new Checkpoint(seq, digest, replica, c.era(), c.boundary(), c.ledger())));
-        } else if (old instanceof ViewChange c) {
-            CheckpointCertificate stable =
-                    new CheckpointCertificate(seq, digest, c.stable().proof());
-            return altered(sign(new ViewChange(view, stable, c.prepared(), replica)));
-        } else if (old instanceof NewView n) {
-            return altered(sign(new NewView(view, n.viewChanges(), n.prePrepares(), replica)));
-        } else if (old instanceof ReplyRoot root && wire instanceof Reply reply) {
-            return altered(new Reply(sign(new ReplyRoot(view, root.root(), root.leaves(), replica)), reply.items()));
-        }
-        throw invalid("cannot be signed by a replica");
+        return altered(
+                switch (statement()) {
+                    case PrePrepare _ -> {
+                        Signed<PrePrepare> header = sign(new PrePrepare(view, seq, digest, replica));
+                        if (wire instanceof Outline outline) {
+                            yield new Outline(header, outline.partialBatch(), outline.omittedDigests());
+                        }
+                        yield wire instanceof ProposedBatch proposed
+                                ? new ProposedBatch(header, proposed.batch())
+                                : header;
+                    }
+                    case Prepare _ -> sign(new Prepare(view, seq, digest, replica));
+                    case Commit _ -> sign(new Commit(view, seq, digest, replica));
+                    case Checkpoint c -> sign(new Checkpoint(seq, digest, replica, c.era(), c.boundary(), c.ledger()));
+                    case ViewChange(var _, var stable, var prepared, var _) ->
+                        sign(new ViewChange(
+                                view, new CheckpointCertificate(seq, digest, stable.proof()), prepared, replica));
+                    case NewView n -> sign(new NewView(view, n.viewChanges(), n.prePrepares(), replica));
+                    case ReplyRoot root
+                    when wire instanceof Reply reply ->
+                        new Reply(sign(new ReplyRoot(view, root.root(), root.leaves(), replica)), reply.items());
+                    case Request _, OutcomeVote _, ReplyRoot _ -> throw invalid("cannot be signed by a replica");
+                    case null -> throw invalid("cannot be signed by a replica");
+                });
     }
 
     @Override
@@ -288,7 +277,7 @@ record PaperMessage(io.pbft.protocol.message.Message wire, NodeId origin, Byzant
     private static <S extends Statement> List<Signed<S>> select(List<Message> messages, Class<S> kind) {
         List<Signed<S>> selected = new ArrayList<>();
         for (Message message : messages) {
-            Signed<?> signed = ((PaperMessage) message).signed();
+            Signed<?> signed = SignedPart.of(((PaperMessage) message).wire);
             if (signed != null && kind.isInstance(signed.statement())) {
                 selected.add(signed.as(kind));
             }

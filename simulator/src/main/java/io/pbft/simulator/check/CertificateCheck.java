@@ -3,21 +3,38 @@ package io.pbft.simulator.check;
 import io.pbft.crypto.Digest;
 import io.pbft.crypto.PublicKey;
 import io.pbft.protocol.Era;
+import io.pbft.protocol.Link;
 import io.pbft.protocol.Statement;
 import io.pbft.protocol.message.Batch;
+import io.pbft.protocol.message.BatchBody;
+import io.pbft.protocol.message.BatchFetch;
 import io.pbft.protocol.message.CheckpointCertificate;
 import io.pbft.protocol.message.CommitCertificate;
 import io.pbft.protocol.message.Decision;
+import io.pbft.protocol.message.Held;
 import io.pbft.protocol.message.Message;
 import io.pbft.protocol.message.NewView;
+import io.pbft.protocol.message.Outline;
 import io.pbft.protocol.message.PrePrepare;
 import io.pbft.protocol.message.PreparedCertificate;
 import io.pbft.protocol.message.ProposedBatch;
+import io.pbft.protocol.message.RequestNotice;
 import io.pbft.protocol.message.Signed;
 import io.pbft.protocol.message.StableProof;
+import io.pbft.protocol.message.StateFetch;
+import io.pbft.protocol.message.StateNodes;
+import io.pbft.protocol.message.Status;
 import io.pbft.protocol.message.ViewChange;
 import io.pbft.protocol.message.Vote;
+import io.pbft.protocol.message.client.Events;
+import io.pbft.protocol.message.client.FollowRequest;
+import io.pbft.protocol.message.client.ReadReply;
+import io.pbft.protocol.message.client.ReadRequest;
+import io.pbft.protocol.message.client.Refusal;
+import io.pbft.protocol.message.client.Reply;
+import io.pbft.protocol.message.client.ReplyFetch;
 import io.pbft.protocol.message.client.Request;
+import io.pbft.protocol.message.client.SpreadRequest;
 import io.pbft.protocol.validation.ApprovalVerifier;
 import io.pbft.replica.core.Effect;
 import io.pbft.replica.core.Promise;
@@ -93,57 +110,101 @@ final class CertificateCheck {
     /** Checks a message that a correct replica sends. */
     void onSent(int replica, Message message) {
         violationContext = () -> "replica " + replica + " sent a " + ViolationText.of(message.type());
-        if (message instanceof Decision decision) {
-            checkCommitted(decision.certificate());
-            checkBatch(decision.certificate().digest(), decision.batch());
-        } else if (message instanceof StableProof proof) {
-            checkStable(proof.certificate());
-        } else if (message instanceof Signed<?> statement && statement.statement() instanceof NewView newView) {
-            checkNewView(newView);
+        switch (message) {
+            case Decision decision -> {
+                checkCommitted(decision.certificate());
+                checkBatch(decision.certificate().digest(), decision.batch());
+            }
+            case StableProof proof -> checkStable(proof.certificate());
+            case Signed<?>(NewView newView, var _) -> checkNewView(newView);
+            case Signed<?> _,
+                    ProposedBatch _,
+                    Outline _,
+                    SpreadRequest _,
+                    Reply _,
+                    ReplyFetch _,
+                    Refusal _,
+                    ReadRequest _,
+                    ReadReply _,
+                    Status _,
+                    BatchFetch _,
+                    BatchBody _,
+                    StateFetch _,
+                    StateNodes _,
+                    Link _,
+                    Held _,
+                    RequestNotice _,
+                    FollowRequest _,
+                    Events _ -> {}
         }
     }
 
     /** Checks the certificates in an effect of a correct replica, such as the proof that it journals with a vote. */
     public void onEffect(int replica, Effect effect) {
-        if (effect instanceof Effect.JournalAndSend journalAndSend) {
-            violationContext = () -> "replica " + replica + " journaled a message";
-            checkPromise(journalAndSend.promise());
-        } else if (effect instanceof Effect.PersistStableProof keep) {
-            violationContext = () -> "replica " + replica + " advanced its log window";
-            checkStable(keep.stable());
-        } else if (effect instanceof Effect.TruncateJournal truncate) {
-            violationContext = () -> "replica " + replica + " truncated its journal";
-            checkStable(truncate.stable());
-        } else if (effect instanceof Effect.InstallState install) {
-            violationContext = () -> "replica " + replica + " started a state transfer";
-            checkTransferTarget(install.checkpoint());
+        switch (effect) {
+            case Effect.JournalAndSend journalAndSend -> {
+                violationContext = () -> "replica " + replica + " journaled a message";
+                checkPromise(journalAndSend.promise());
+            }
+            case Effect.PersistStableProof keep -> {
+                violationContext = () -> "replica " + replica + " advanced its log window";
+                checkStable(keep.stable());
+            }
+            case Effect.TruncateJournal truncate -> {
+                violationContext = () -> "replica " + replica + " truncated its journal";
+                checkStable(truncate.stable());
+            }
+            case Effect.InstallState install -> {
+                violationContext = () -> "replica " + replica + " started a state transfer";
+                checkTransferTarget(install.checkpoint());
+            }
+            case Effect.Send _,
+                    Effect.Broadcast _,
+                    Effect.Execute _,
+                    Effect.JournalConfirmation _,
+                    Effect.VerifyProposedBatch _,
+                    Effect.SubmitRequest _,
+                    Effect.AppendLedger _,
+                    Effect.SendReplies _,
+                    Effect.RunQuery _,
+                    Effect.PublishClientKeys _,
+                    Effect.TakeSnapshot _,
+                    Effect.InstallKeptState _,
+                    Effect.SuspendService _,
+                    Effect.EnterNextEra _,
+                    Effect.StoreEvidence _,
+                    Effect.ReportClientConflict _,
+                    Effect.ReportEvent _ -> {}
         }
     }
 
     private void checkPromise(Promise promise) {
-        if (promise instanceof Promise.SendPrepare p) {
-            checkProposedBatch(p.proposedBatch());
-            require(
-                    p.prepare().view()
-                            == p.proposedBatch().prePrepare().statement().view(),
-                    () -> "its PREPARE in view " + Era.text(p.prepare().view()) + " is for "
-                            + ViolationText.of(p.proposedBatch().prePrepare().statement()));
-        } else if (promise instanceof Promise.SendPrePrepare p) {
-            int checks = p.batch().requests().stream()
-                    .mapToInt(request -> ApprovalVerifier.countChecks(request.statement()))
-                    .sum();
-            require(
-                    checks <= ApprovalVerifier.CHECKS_MAX,
-                    () -> "the batch has too many approvals and keys (" + checks + ")");
-        } else if (promise instanceof Promise.SendCommit p) {
-            checkPrepared(p.certificate());
-        } else if (promise instanceof Promise.SendViewChange p) {
-            checkViewChange(p.viewChange());
-        } else if (promise instanceof Promise.EnterView p) {
-            checkNewView(p.newView().statement());
-        } else if (promise instanceof Promise.SendNewView p) {
-            checkViewChanges(p.view(), p.viewChanges());
-            checkNewViewPrePrepares(p.view(), p.viewChanges(), p.prePrepares());
+        switch (promise) {
+            case Promise.SendPrepare p -> {
+                checkProposedBatch(p.proposedBatch());
+                require(
+                        p.prepare().view()
+                                == p.proposedBatch().prePrepare().statement().view(),
+                        () -> "its PREPARE in view " + Era.text(p.prepare().view()) + " is for "
+                                + ViolationText.of(
+                                        p.proposedBatch().prePrepare().statement()));
+            }
+            case Promise.SendPrePrepare p -> {
+                int checks = p.batch().requests().stream()
+                        .mapToInt(request -> ApprovalVerifier.countChecks(request.statement()))
+                        .sum();
+                require(
+                        checks <= ApprovalVerifier.CHECKS_MAX,
+                        () -> "the batch has too many approvals and keys (" + checks + ")");
+            }
+            case Promise.SendCommit p -> checkPrepared(p.certificate());
+            case Promise.SendViewChange p -> checkViewChange(p.viewChange());
+            case Promise.EnterView p -> checkNewView(p.newView().statement());
+            case Promise.SendNewView p -> {
+                checkViewChanges(p.view(), p.viewChanges());
+                checkNewViewPrePrepares(p.view(), p.viewChanges(), p.prePrepares());
+            }
+            case Promise.SendCheckpoint _, Promise.SendOutcome _ -> {}
         }
     }
 

@@ -3,17 +3,22 @@ package io.pbft.simulator.check;
 import io.pbft.checkpoint.journal.JournalEntry;
 import io.pbft.protocol.Era;
 import io.pbft.protocol.MessageType;
-import io.pbft.protocol.Statement;
+import io.pbft.protocol.NodeId;
+import io.pbft.protocol.ReplyRoot;
 import io.pbft.protocol.codec.Codec;
 import io.pbft.protocol.message.Checkpoint;
+import io.pbft.protocol.message.Commit;
 import io.pbft.protocol.message.Message;
 import io.pbft.protocol.message.NewView;
-import io.pbft.protocol.message.Outline;
-import io.pbft.protocol.message.ProposedBatch;
+import io.pbft.protocol.message.OutcomeVote;
+import io.pbft.protocol.message.PrePrepare;
+import io.pbft.protocol.message.Prepare;
 import io.pbft.protocol.message.Signed;
 import io.pbft.protocol.message.ViewChange;
 import io.pbft.protocol.message.Vote;
+import io.pbft.protocol.message.client.Request;
 import io.pbft.simulator.world.MessageHash;
+import io.pbft.simulator.world.SignedPart;
 import java.util.HashMap;
 import java.util.Map;
 
@@ -57,40 +62,38 @@ final class PromiseCheck {
 
     /** Checks a message that a correct replica sends. Forwarded statements of other signers are ignored. */
     void onSent(int replica, Message message) {
-        if (message instanceof ProposedBatch proposed) {
-            onSent(replica, proposed.prePrepare());
-        } else if (message instanceof Outline outline) {
-            onSent(replica, outline.prePrepare());
-        } else if (message instanceof Signed<?> signed) {
-            Statement statement = signed.statement();
-            if (statement instanceof Vote vote && vote.replica() == replica) {
-                checkVote(replica, vote, MessageHash.of(signed));
-            } else if (statement instanceof Checkpoint s && s.replica() == replica) {
+        Signed<?> signed = SignedPart.of(message);
+        if (signed == null || !signed.statement().signer().equals(NodeId.replica(replica))) {
+            return;
+        }
+        switch (signed.statement()) {
+            case Vote vote -> checkVote(replica, vote, MessageHash.of(signed));
+            case Checkpoint s ->
                 checkUniqueAndDurable(
                         new VoteKey(replica, s.type(), 0, s.seq()),
                         MessageHash.of(signed),
                         JournalEntry.Kind.CHECKPOINT);
-            } else if (statement instanceof ViewChange s && s.replica() == replica) {
+            case ViewChange s ->
                 checkUniqueAndDurable(
                         new VoteKey(replica, s.type(), s.view(), 0),
                         MessageHash.of(signed),
                         JournalEntry.Kind.VIEW_CHANGE);
-            } else if (statement instanceof NewView s && s.replica() == replica) {
+            case NewView s -> {
                 checkUniqueAndDurable(
                         new VoteKey(replica, s.type(), s.view(), 0),
                         MessageHash.of(signed),
                         JournalEntry.Kind.NEW_VIEW);
                 s.prePrepares().forEach(proposed -> checkVote(replica, proposed.statement(), MessageHash.of(proposed)));
             }
+            case Request _, ReplyRoot _, OutcomeVote _ -> {}
         }
     }
 
     private void checkVote(int replica, Vote vote, long content) {
-        JournalEntry.Kind kind = switch (vote.type()) {
-            case PRE_PREPARE -> JournalEntry.Kind.PROPOSAL;
-            case PREPARE -> JournalEntry.Kind.PREPARE;
-            case COMMIT -> JournalEntry.Kind.COMMIT;
-            default -> throw new IllegalStateException("not a vote: " + vote.type());
+        JournalEntry.Kind kind = switch (vote) {
+            case PrePrepare _ -> JournalEntry.Kind.PROPOSAL;
+            case Prepare _ -> JournalEntry.Kind.PREPARE;
+            case Commit _ -> JournalEntry.Kind.COMMIT;
         };
         checkUniqueAndDurable(new VoteKey(replica, vote.type(), vote.view(), vote.seq()), content, kind);
     }

@@ -31,40 +31,37 @@ public sealed interface ModelStep {
 
     /** Describes the step as the predicate of a sentence about its replica. */
     default String describe() {
-        if (this instanceof Propose s) {
-            return "sent a PRE-PREPARE for sequence number " + s.seq() + " in view " + s.view();
-        } else if (this instanceof Prepare s) {
-            return "sent a PREPARE for sequence number " + s.seq() + " in view " + s.view();
-        } else if (this instanceof Commit s) {
-            return "sent a COMMIT for sequence number " + s.seq() + " in view " + s.view();
-        } else if (this instanceof Execute s) {
-            return "executed sequence number " + s.seq();
-        } else if (this instanceof SendCheckpoint s) {
-            return "sent a CHECKPOINT for sequence number " + s.seq();
-        } else if (this instanceof AwaitJarChange s) {
-            return "took checkpoint " + s.seq() + " before the change of a jar";
-        } else if (this instanceof Stabilize s) {
-            return "marked checkpoint " + s.seq() + " as stable";
-        } else if (this instanceof Install s) {
-            return "installed checkpoint " + s.seq();
-        } else if (this instanceof LeaveView s) {
-            return "sent a VIEW-CHANGE for view " + s.change().view();
-        } else if (this instanceof SendNewView s) {
-            return "sent a NEW-VIEW for view " + s.view();
-        } else if (this instanceof EnterView s) {
-            return "entered view " + s.view();
-        } else if (this instanceof Restart s) {
-            return "restarted at sequence number " + s.executed() + " with stable checkpoint " + s.stable();
-        }
-        return this instanceof EnterEra s ? "entered era " + s.era() : "lost its disk";
+        return switch (this) {
+            case Propose s -> "sent a PRE-PREPARE for sequence number " + s.seq() + " in view " + s.view();
+            case Prepare s -> "sent a PREPARE for sequence number " + s.seq() + " in view " + s.view();
+            case Commit s -> "sent a COMMIT for sequence number " + s.seq() + " in view " + s.view();
+            case Execute s -> "executed sequence number " + s.seq();
+            case SendCheckpoint s -> "sent a CHECKPOINT for sequence number " + s.seq();
+            case AwaitJarChange s -> "took checkpoint " + s.seq() + " before the change of a jar";
+            case Stabilize s -> "marked checkpoint " + s.seq() + " as stable";
+            case Install s -> "installed checkpoint " + s.seq();
+            case LeaveView s -> "sent a VIEW-CHANGE for view " + s.change().view();
+            case SendNewView s -> "sent a NEW-VIEW for view " + s.view();
+            case EnterView s -> "entered view " + s.view();
+            case Restart s -> "restarted at sequence number " + s.executed() + " with stable checkpoint " + s.stable();
+            case EnterEra s -> "entered era " + s.era();
+            case LoseDisk _ -> "lost its disk";
+        };
+    }
+
+    /** A PRE-PREPARE, PREPARE or COMMIT. */
+    sealed interface Vote extends ModelStep {
+        long view();
+
+        long seq();
     }
 
     /** PRE-PREPARE of a new batch by the primary of {@code view}. */
-    record Propose(int by, long view, long seq, String batch) implements ModelStep {}
+    record Propose(int by, long view, long seq, String batch) implements Vote {}
 
-    record Prepare(int by, long view, long seq, String batch) implements ModelStep {}
+    record Prepare(int by, long view, long seq, String batch) implements Vote {}
 
-    record Commit(int by, long view, long seq, String batch) implements ModelStep {}
+    record Commit(int by, long view, long seq, String batch) implements Vote {}
 
     /** Executes the batch at the next sequence number. */
     record Execute(int by, long seq, String batch) implements ModelStep {}

@@ -174,36 +174,27 @@ final class ProtocolModel {
         if (sentMessages.byzantineReplicas.contains(step.by())) {
             return null;
         }
-        if (step instanceof ModelStep.Propose s) {
-            return propose(s, new SlotId(s.view(), s.seq()));
-        } else if (step instanceof ModelStep.Prepare s) {
-            return prepare(s, new SlotId(s.view(), s.seq()));
-        } else if (step instanceof ModelStep.Commit s) {
-            return commit(s, new SlotId(s.view(), s.seq()));
-        } else if (step instanceof ModelStep.Execute s) {
-            return execute(s);
-        } else if (step instanceof ModelStep.SendCheckpoint s) {
-            return sendCheckpoint(s);
-        } else if (step instanceof ModelStep.AwaitJarChange s) {
-            return awaitJarChange(s);
-        } else if (step instanceof ModelStep.Stabilize s) {
-            return stabilize(s);
-        } else if (step instanceof ModelStep.Install s) {
-            return install(s);
-        } else if (step instanceof ModelStep.LeaveView s) {
-            return leaveView(s.change());
-        } else if (step instanceof ModelStep.SendNewView s) {
-            return sendNewView(s);
-        } else if (step instanceof ModelStep.EnterView s) {
-            return enterView(s);
-        } else if (step instanceof ModelStep.Restart s) {
-            return restart(s);
-        } else if (step instanceof ModelStep.LoseDisk s) {
-            sentMessages.byzantineReplicas.add(s.by());
-            sentMessages.allCommits().forEach(this::recordIfCommitted);
-            return null;
-        }
-        throw new IllegalStateException("a step that the model does not know: " + step);
+        return switch (step) {
+            case ModelStep.Propose s -> propose(s, new SlotId(s.view(), s.seq()));
+            case ModelStep.Prepare s -> prepare(s, new SlotId(s.view(), s.seq()));
+            case ModelStep.Commit s -> commit(s, new SlotId(s.view(), s.seq()));
+            case ModelStep.Execute s -> execute(s);
+            case ModelStep.SendCheckpoint s -> sendCheckpoint(s);
+            case ModelStep.AwaitJarChange s -> awaitJarChange(s);
+            case ModelStep.Stabilize s -> stabilize(s);
+            case ModelStep.Install s -> install(s);
+            case ModelStep.LeaveView s -> leaveView(s.change());
+            case ModelStep.SendNewView s -> sendNewView(s);
+            case ModelStep.EnterView s -> enterView(s);
+            case ModelStep.Restart s -> restart(s);
+            case ModelStep.LoseDisk s -> {
+                sentMessages.byzantineReplicas.add(s.by());
+                sentMessages.allCommits().forEach(this::recordIfCommitted);
+                yield null;
+            }
+            case ModelStep.EnterEra _ ->
+                throw new IllegalStateException("a step that the model does not know: " + step);
+        };
     }
 
     private @Nullable String propose(ModelStep.Propose s, SlotId slotId) {

@@ -4,12 +4,14 @@ import io.pbft.crypto.Digest;
 import io.pbft.protocol.Era;
 import io.pbft.protocol.NodeId;
 import io.pbft.protocol.ProtocolParameters;
+import io.pbft.protocol.ReplyRoot;
 import io.pbft.protocol.Statement;
 import io.pbft.protocol.message.Checkpoint;
 import io.pbft.protocol.message.CheckpointCertificate;
 import io.pbft.protocol.message.Commit;
 import io.pbft.protocol.message.Message;
 import io.pbft.protocol.message.NewView;
+import io.pbft.protocol.message.OutcomeVote;
 import io.pbft.protocol.message.Outline;
 import io.pbft.protocol.message.PrePrepare;
 import io.pbft.protocol.message.Prepare;
@@ -17,6 +19,7 @@ import io.pbft.protocol.message.PreparedCertificate;
 import io.pbft.protocol.message.ProposedBatch;
 import io.pbft.protocol.message.Signed;
 import io.pbft.protocol.message.ViewChange;
+import io.pbft.protocol.message.client.Request;
 import io.pbft.replica.Outbox;
 import io.pbft.replica.core.Config;
 import io.pbft.replica.core.Core;
@@ -188,19 +191,17 @@ public final class StepRecorder {
         if (!statement.signer().equals(NodeId.replica(self))) {
             return;
         }
-        if (statement instanceof PrePrepare s) {
-            recordVote(s.view(), new ModelStep.Propose(self, s.view(), s.seq(), batchId(s.digest())));
-        } else if (statement instanceof Prepare s) {
-            recordVote(s.view(), new ModelStep.Prepare(self, s.view(), s.seq(), batchId(s.digest())));
-        } else if (statement instanceof Commit s) {
-            recordVote(s.view(), new ModelStep.Commit(self, s.view(), s.seq(), batchId(s.digest())));
-        } else if (statement instanceof Checkpoint s) {
-            recordOnce(new ModelStep.SendCheckpoint(self, s.seq()));
-        } else if (statement instanceof ViewChange s) {
+        switch (statement) {
+            case PrePrepare s ->
+                recordVote(s.view(), new ModelStep.Propose(self, s.view(), s.seq(), batchId(s.digest())));
+            case Prepare s -> recordVote(s.view(), new ModelStep.Prepare(self, s.view(), s.seq(), batchId(s.digest())));
+            case Commit s -> recordVote(s.view(), new ModelStep.Commit(self, s.view(), s.seq(), batchId(s.digest())));
+            case Checkpoint s -> recordOnce(new ModelStep.SendCheckpoint(self, s.seq()));
             // Record any pending entry into an earlier view before the step that leaves it.
-            recordVote(s.view() - 1, new ModelStep.LeaveView(summarize(s)));
-        } else if (statement instanceof NewView s) {
-            recordOnce(new ModelStep.SendNewView(self, s.view(), viewChanges(s), viewPlanOf(s)));
+            case ViewChange s -> recordVote(s.view() - 1, new ModelStep.LeaveView(summarize(s)));
+            case NewView s -> recordOnce(new ModelStep.SendNewView(self, s.view(), viewChanges(s), viewPlanOf(s)));
+            // The model has no clients and no outcomes.
+            case Request _, ReplyRoot _, OutcomeVote _ -> {}
         }
     }
 
@@ -234,8 +235,8 @@ public final class StepRecorder {
     private void recordStart(Recovered recovered, long firstView, ProtocolParameters parameters) {
         NewView newView = recovered.newView().map(Signed::statement).orElse(null);
         long view = newView == null ? firstView : newView.view();
-        List<ModelStep> votes = journaledVotes(recovered);
-        votes.stream().filter(vote -> viewOf(vote) < view).forEach(vote -> recordVote(viewOf(vote), vote));
+        List<ModelStep.Vote> votes = journaledVotes(recovered);
+        votes.stream().filter(vote -> vote.view() < view).forEach(vote -> recordVote(vote.view(), vote));
         unrecordedNewViews.clear();
         long begins = recovered.stable().seq();
         if (newView != null) {
@@ -245,7 +246,7 @@ public final class StepRecorder {
                             : enterViewStep(newView));
             begins = Math.max(begins, viewPlanOf(newView).stable());
         }
-        votes.stream().filter(vote -> viewOf(vote) >= view).forEach(this::recordOnce);
+        votes.stream().filter(vote -> vote.view() >= view).forEach(this::recordOnce);
         recovered
                 .checkpoints()
                 .forEach(vote -> recordOnce(
@@ -257,7 +258,7 @@ public final class StepRecorder {
                 .ifPresent(change -> recordOnce(new ModelStep.LeaveView(summarize(change))));
         stableSeq = begins;
         TreeSet<Long> retained = new TreeSet<>();
-        votes.stream().filter(vote -> viewOf(vote) == view).forEach(vote -> retained.add(seqOf(vote)));
+        votes.stream().filter(vote -> vote.view() == view).forEach(vote -> retained.add(vote.seq()));
         Reservation reserved = recovered.reserved();
         stepSink.accept(new ModelStep.Restart(
                 self,
@@ -271,8 +272,8 @@ public final class StepRecorder {
     }
 
     /** Returns the journaled votes by view. PRE-PREPAREs and PREPAREs come first because COMMITs depend on them. */
-    private List<ModelStep> journaledVotes(Recovered recovered) {
-        List<ModelStep> votes = new ArrayList<>();
+    private List<ModelStep.Vote> journaledVotes(Recovered recovered) {
+        List<ModelStep.Vote> votes = new ArrayList<>();
         for (ProposedBatch proposed : recovered.prePrepares()) {
             PrePrepare s = proposed.prePrepare().statement();
             if (s.replica() == self) {
@@ -286,20 +287,8 @@ public final class StepRecorder {
         for (PreparedCertificate s : recovered.prepared()) {
             votes.add(new ModelStep.Commit(self, s.view(), s.seq(), batchId(s.digest())));
         }
-        votes.sort(Comparator.comparingLong(StepRecorder::viewOf));
+        votes.sort(Comparator.comparingLong(ModelStep.Vote::view));
         return votes;
-    }
-
-    private static long viewOf(ModelStep vote) {
-        return vote instanceof ModelStep.Propose s
-                ? s.view()
-                : vote instanceof ModelStep.Prepare p ? p.view() : ((ModelStep.Commit) vote).view();
-    }
-
-    private static long seqOf(ModelStep vote) {
-        return vote instanceof ModelStep.Propose s
-                ? s.seq()
-                : vote instanceof ModelStep.Prepare p ? p.seq() : ((ModelStep.Commit) vote).seq();
     }
 
     private ModelStep enterViewStep(NewView newView) {

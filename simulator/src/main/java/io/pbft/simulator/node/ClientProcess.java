@@ -155,14 +155,16 @@ final class ClientProcess {
         linkMeter.onMessage(
                 parcel.from(),
                 millis -> step(new Input.RoundTripMeasured(parcel.from().index(), millis)));
-        VerifierResult verdict = verify(parcel).orElse(null);
-        if (verdict instanceof VerifierResult.Rejected rejected) {
-            world.reactions().onRejected(node, parcel.from(), rejected.reason());
-        } else if (verdict instanceof VerifierResult.Accepted accepted) {
-            if (accepted.message().message() instanceof ReadReply reply) {
-                lastReadReplyNonce = reply.nonce();
+        switch (verify(parcel).orElse(null)) {
+            case VerifierResult.Rejected rejected ->
+                world.reactions().onRejected(node, parcel.from(), rejected.reason());
+            case VerifierResult.Accepted(var verified) -> {
+                if (verified.message() instanceof ReadReply reply) {
+                    lastReadReplyNonce = reply.nonce();
+                }
+                step(new Input.Received(verified));
             }
-            step(new Input.Received(accepted.message()));
+            case null -> {}
         }
     }
 
@@ -197,28 +199,33 @@ final class ClientProcess {
     }
 
     private void applyEffect(Effect effect) {
-        if (effect instanceof Effect.SendRequest e) {
-            Signed<Request> request = sign(e.request());
-            e.to().forEach(replica -> callbacks.send(replica, request));
-        } else if (effect instanceof Effect.SpreadLargeRequest e) {
-            SpreadRequest spread = new SpreadRequest(sign(e.request()));
-            e.to().forEach(replica -> callbacks.send(replica, spread));
-        } else if (effect instanceof Effect.DiscardSignedRequest e) {
-            signedRequests.remove(e.firstNumber());
-        } else if (effect instanceof Effect.SendUnsigned e) {
-            callbacks.send(e.to(), e.message());
-        } else if (effect instanceof Effect.CompleteOperation e) {
-            callbacks.onReply(e.ticket(), e.reply());
-        } else if (effect instanceof Effect.CompleteRead e) {
-            callbacks.onReadReply(e.ticket(), e);
-        } else if (effect instanceof Effect.FailCall e) {
-            callbacks.onFailure(e.ticket(), e.failure());
-        } else if (effect instanceof Effect.RequestNewSession e) {
-            world.hitProbe("session ended: " + e.reason());
-            signedRequests.clear();
-            step(new Input.SessionStarted(newSessionEpoch(e.timestampMillis())));
-        } else {
-            callbacks.onSubscriptionEffect(effect);
+        switch (effect) {
+            case Effect.SendRequest e -> {
+                Signed<Request> request = sign(e.request());
+                e.to().forEach(replica -> callbacks.send(replica, request));
+            }
+            case Effect.SpreadLargeRequest e -> {
+                SpreadRequest spread = new SpreadRequest(sign(e.request()));
+                e.to().forEach(replica -> callbacks.send(replica, spread));
+            }
+            case Effect.DiscardSignedRequest e -> signedRequests.remove(e.firstNumber());
+            case Effect.SendUnsigned e -> callbacks.send(e.to(), e.message());
+            case Effect.CompleteOperation e -> callbacks.onReply(e.ticket(), e.reply());
+            case Effect.CompleteRead e -> callbacks.onReadReply(e.ticket(), e);
+            case Effect.FailCall e -> callbacks.onFailure(e.ticket(), e.failure());
+            case Effect.RequestNewSession e -> {
+                world.hitProbe("session ended: " + e.reason());
+                signedRequests.clear();
+                step(new Input.SessionStarted(newSessionEpoch(e.timestampMillis())));
+            }
+            case Effect.DeliverEvents _,
+                    Effect.HorizonQueryStarted _,
+                    Effect.ReportEventProgress _,
+                    Effect.CompleteSync _,
+                    Effect.EndSubscription _,
+                    Effect.StartAheadOfCluster _,
+                    Effect.SubscriptionRejected _,
+                    Effect.ReportForgedEvents _ -> callbacks.onSubscriptionEffect(effect);
         }
     }
 }

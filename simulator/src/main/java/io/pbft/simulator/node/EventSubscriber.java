@@ -51,38 +51,50 @@ final class EventSubscriber {
 
     /** @param highest the highest sequence number in any reply that a client has received */
     void onEffect(Effect effect, long highest) {
-        if (effect instanceof Effect.DeliverEvents delivery) {
-            subscriptionCheck.onDelivered(client, prefix, lastPosition, delivery.events());
-            lastPosition = delivery.events().get(delivery.events().size() - 1).place();
-            world.trace()
-                    .recordEvent(
-                            "told",
-                            "c" + client,
-                            lastPosition.seq(),
-                            delivery.events().size(),
-                            "");
-            inputSink.accept(new Input.EventsConsumed(ticket, EventChain.encodedSize(delivery.events())));
-        } else if (effect instanceof Effect.HorizonQueryStarted queryStarted) {
-            replySeqByQuery.put(queryStarted.queryNumber(), highest);
-        } else if (effect instanceof Effect.ReportEventProgress quiet) {
-            subscriptionCheck.onNoMoreEvents(
-                    client,
-                    prefix,
-                    lastPosition,
-                    quiet.position(),
-                    replySeqByQuery.getOrDefault(quiet.queryNumber(), 0L));
-            replySeqByQuery.headMap(quiet.queryNumber()).clear();
-        } else if (effect instanceof Effect.EndSubscription end) {
-            world.hitProbe("events " + end.reason());
-            if (end.reason() == Events.Availability.GONE) {
-                subscriptionCheck.onEvicted(client, lastPosition);
-                lastPosition = end.position();
+        switch (effect) {
+            case Effect.DeliverEvents delivery -> {
+                subscriptionCheck.onDelivered(client, prefix, lastPosition, delivery.events());
+                lastPosition =
+                        delivery.events().get(delivery.events().size() - 1).place();
+                world.trace()
+                        .recordEvent(
+                                "told",
+                                "c" + client,
+                                lastPosition.seq(),
+                                delivery.events().size(),
+                                "");
+                inputSink.accept(new Input.EventsConsumed(ticket, EventChain.encodedSize(delivery.events())));
             }
-            subscribe();
-        } else if (effect instanceof Effect.StartAheadOfCluster) {
-            subscriptionCheck.onPositionAhead(client, lastPosition);
-        } else if (effect instanceof Effect.ReportForgedEvents) {
-            world.hitProbe("wrong events");
+            case Effect.HorizonQueryStarted queryStarted -> replySeqByQuery.put(queryStarted.queryNumber(), highest);
+            case Effect.ReportEventProgress quiet -> {
+                subscriptionCheck.onNoMoreEvents(
+                        client,
+                        prefix,
+                        lastPosition,
+                        quiet.position(),
+                        replySeqByQuery.getOrDefault(quiet.queryNumber(), 0L));
+                replySeqByQuery.headMap(quiet.queryNumber()).clear();
+            }
+            case Effect.EndSubscription end -> {
+                world.hitProbe("events " + end.reason());
+                if (end.reason() == Events.Availability.GONE) {
+                    subscriptionCheck.onEvicted(client, lastPosition);
+                    lastPosition = end.position();
+                }
+                subscribe();
+            }
+            case Effect.StartAheadOfCluster _ -> subscriptionCheck.onPositionAhead(client, lastPosition);
+            case Effect.ReportForgedEvents _ -> world.hitProbe("wrong events");
+            case Effect.CompleteSync _,
+                    Effect.SubscriptionRejected _,
+                    Effect.SendRequest _,
+                    Effect.SpreadLargeRequest _,
+                    Effect.DiscardSignedRequest _,
+                    Effect.SendUnsigned _,
+                    Effect.CompleteOperation _,
+                    Effect.CompleteRead _,
+                    Effect.FailCall _,
+                    Effect.RequestNewSession _ -> {}
         }
     }
 }

@@ -660,24 +660,30 @@ public final class ReplicaNode implements SimNetwork.Endpoint, ProcessHost {
 
     private void onVerdict(NodeId from, Message message, @Nullable VerifierResult verdict) {
         SimProcess p = process;
-        if (p != null && verdict instanceof VerifierResult.Accepted accepted) {
-            p.receive(new Input.Received(accepted.message()));
-        } else if (verdict instanceof VerifierResult.Rejected rejected) {
-            world.hitProbe(CoverageProbes.rejectionProbe(rejected.reason()));
-            world.reactions().onRejected(node, from, rejected.reason());
-            if (p != null) {
-                p.countRejection(from, rejected.reason());
+        switch (verdict) {
+            case VerifierResult.Accepted accepted -> {
+                if (p != null) {
+                    p.receive(new Input.Received(accepted.message()));
+                }
             }
-            world.trace()
-                    .recordEvent(
-                            "reject",
-                            name,
-                            MessageHash.of(message),
-                            0,
-                            rejected.reason().name());
-            if (correct) {
-                runObserver.onMessageRejected(index, from, message, rejected);
+            case VerifierResult.Rejected rejected -> {
+                world.hitProbe(CoverageProbes.rejectionProbe(rejected.reason()));
+                world.reactions().onRejected(node, from, rejected.reason());
+                if (p != null) {
+                    p.countRejection(from, rejected.reason());
+                }
+                world.trace()
+                        .recordEvent(
+                                "reject",
+                                name,
+                                MessageHash.of(message),
+                                0,
+                                rejected.reason().name());
+                if (correct) {
+                    runObserver.onMessageRejected(index, from, message, rejected);
+                }
             }
+            case null -> {}
         }
     }
 

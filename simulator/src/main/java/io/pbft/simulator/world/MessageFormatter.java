@@ -1,7 +1,7 @@
 package io.pbft.simulator.world;
 
-import io.pbft.crypto.Digest;
 import io.pbft.protocol.Link;
+import io.pbft.protocol.ReplyRoot;
 import io.pbft.protocol.message.Batch;
 import io.pbft.protocol.message.BatchBody;
 import io.pbft.protocol.message.BatchFetch;
@@ -12,7 +12,6 @@ import io.pbft.protocol.message.Message;
 import io.pbft.protocol.message.NewView;
 import io.pbft.protocol.message.OutcomeVote;
 import io.pbft.protocol.message.Outline;
-import io.pbft.protocol.message.PreparedCertificate;
 import io.pbft.protocol.message.ProposedBatch;
 import io.pbft.protocol.message.RequestNotice;
 import io.pbft.protocol.message.Signed;
@@ -28,8 +27,12 @@ import io.pbft.protocol.message.client.ReadReply;
 import io.pbft.protocol.message.client.ReadRequest;
 import io.pbft.protocol.message.client.Refusal;
 import io.pbft.protocol.message.client.Reply;
+import io.pbft.protocol.message.client.ReplyFetch;
 import io.pbft.protocol.message.client.Request;
 import io.pbft.protocol.message.client.SpreadRequest;
+import java.util.List;
+import java.util.function.Function;
+import java.util.stream.Collectors;
 
 /** Formats messages as the fields of a trace line, with consistent field names across message types. */
 final class MessageFormatter {
@@ -37,154 +40,147 @@ final class MessageFormatter {
 
     static void appendFields(Message message, StringBuilder out) {
         out.append("\"m\":\"").append(message.type()).append('"');
-        if (message instanceof Signed<?> signed) {
-            appendStatement(signed, out);
-        } else if (message instanceof ProposedBatch m) {
-            appendStatement(m.prePrepare(), out);
-            appendBatch(m.batch(), out);
-        } else if (message instanceof SpreadRequest m) {
-            appendStatement(m.request(), out);
-        } else if (message instanceof Held m) {
-            appendDigest(out, m.request());
-        } else if (message instanceof RequestNotice m) {
-            appendNumber(out, "client", m.client());
-            appendNumber(out, "number", m.firstNumber());
-            out.append(m.isFetch() ? ",\"wanted\":true" : "");
-        } else if (message instanceof Outline m) {
-            appendStatement(m.prePrepare(), out);
-            appendNumber(out, "count", m.omittedDigests().size());
-        } else if (message instanceof Reply m) {
-            appendNumber(out, "view", m.root().statement().view());
-            appendNumber(out, "by", m.root().statement().replica());
-            appendReply(m, out);
-        } else if (message instanceof ReadRequest m) {
-            appendNumber(out, "nonce", m.nonce());
-        } else if (message instanceof ReadReply m) {
-            appendNumber(out, "nonce", m.nonce());
-            appendNumber(out, "seq", m.seq());
-            appendDigest(out, m.digest());
-        } else if (message instanceof Refusal m) {
-            appendNumber(out, "epoch", m.epoch());
-            appendNumber(out, "number", m.number());
-            out.append(",\"reason\":\"").append(m.reason()).append('"');
-        } else if (message instanceof Status m) {
-            appendNumber(out, "view", m.view());
-            appendNumber(out, "executed", m.lastExecuted());
-            appendNumber(out, "stable", m.stableSeq());
-            out.append(m.changingView() ? ",\"changing\":true" : "");
-        } else if (message instanceof Decision m) {
-            appendNumber(out, "view", m.certificate().view());
-            appendNumber(out, "seq", m.certificate().seq());
-            appendDigest(out, m.certificate().digest());
-        } else if (message instanceof StableProof m) {
-            appendNumber(out, "seq", m.certificate().seq());
-            appendDigest(out, m.certificate().state());
-        } else if (message instanceof BatchBody m) {
-            appendBatch(m.batch(), out);
-        } else if (message instanceof BatchFetch m) {
-            appendNumber(out, "count", m.digests().size());
-        } else if (message instanceof StateFetch m) {
-            appendNumber(out, "seq", m.seq());
-            appendNumber(out, "count", m.paths().size());
-        } else if (message instanceof StateNodes m) {
-            appendNumber(out, "seq", m.seq());
-            appendNumber(out, "count", m.nodes().size());
-        } else if (message instanceof Link m) {
-            appendNumber(out, "era", m.plan().plan().era());
-            appendNumber(out, "seq", m.border().seq());
-        } else if (message instanceof FollowRequest m) {
-            appendNumber(out, "nonce", m.nonce());
-            out.append(",\"after\":\"").append(m.after()).append('"');
-        } else if (message instanceof Events m) {
-            appendNumber(out, "nonce", m.nonce());
-            appendNumber(out, "count", m.marks().size());
-            out.append(",\"standing\":\"")
-                    .append(m.availability())
-                    .append("\",\"upTo\":\"")
-                    .append(m.upTo())
-                    .append('"');
+        switch (message) {
+            case Signed<?> signed -> appendStatement(signed, out);
+            case ProposedBatch m -> {
+                appendStatement(m.prePrepare(), out);
+                appendBatch(m.batch(), out);
+            }
+            case SpreadRequest m -> appendStatement(m.request(), out);
+            case Held m -> appendText(out, "digest", m.request());
+            case RequestNotice m -> {
+                appendNumber(out, "client", m.client());
+                appendNumber(out, "number", m.firstNumber());
+                out.append(m.isFetch() ? ",\"wanted\":true" : "");
+            }
+            case Outline m -> {
+                appendStatement(m.prePrepare(), out);
+                appendNumber(out, "count", m.omittedDigests().size());
+            }
+            case Reply m -> {
+                appendNumber(out, "view", m.root().statement().view());
+                appendNumber(out, "by", m.root().statement().replica());
+                appendList(
+                        out,
+                        "items",
+                        m.items(),
+                        item -> "#" + item.leaf().number() + "=" + item.leaf().result());
+            }
+            case ReadRequest m -> appendNumber(out, "nonce", m.nonce());
+            case ReadReply m -> {
+                appendNumber(out, "nonce", m.nonce());
+                appendNumber(out, "seq", m.seq());
+                appendText(out, "digest", m.digest());
+            }
+            case Refusal m -> {
+                appendNumber(out, "epoch", m.epoch());
+                appendNumber(out, "number", m.number());
+                appendText(out, "reason", m.reason());
+            }
+            case Status m -> {
+                appendNumber(out, "view", m.view());
+                appendNumber(out, "executed", m.lastExecuted());
+                appendNumber(out, "stable", m.stableSeq());
+                out.append(m.changingView() ? ",\"changing\":true" : "");
+            }
+            case Decision m -> {
+                appendNumber(out, "view", m.certificate().view());
+                appendNumber(out, "seq", m.certificate().seq());
+                appendText(out, "digest", m.certificate().digest());
+            }
+            case StableProof m -> {
+                appendNumber(out, "seq", m.certificate().seq());
+                appendText(out, "digest", m.certificate().state());
+            }
+            case BatchBody m -> appendBatch(m.batch(), out);
+            case BatchFetch m -> appendNumber(out, "count", m.digests().size());
+            case StateFetch m -> {
+                appendNumber(out, "seq", m.seq());
+                appendNumber(out, "count", m.paths().size());
+            }
+            case StateNodes m -> {
+                appendNumber(out, "seq", m.seq());
+                appendNumber(out, "count", m.nodes().size());
+            }
+            case Link m -> {
+                appendNumber(out, "era", m.plan().plan().era());
+                appendNumber(out, "seq", m.border().seq());
+            }
+            case FollowRequest m -> {
+                appendNumber(out, "nonce", m.nonce());
+                appendText(out, "after", m.after());
+            }
+            case Events m -> {
+                appendNumber(out, "nonce", m.nonce());
+                appendNumber(out, "count", m.marks().size());
+                appendText(out, "standing", m.availability());
+                appendText(out, "upTo", m.upTo());
+            }
+            case ReplyFetch _ -> {}
         }
     }
 
     private static void appendStatement(Signed<?> signed, StringBuilder out) {
-        if (signed.statement() instanceof Vote s) {
-            appendNumber(out, "view", s.view());
-            appendNumber(out, "seq", s.seq());
-            appendDigest(out, s.digest());
-            appendNumber(out, "by", s.replica());
-        } else if (signed.statement() instanceof Request s) {
-            appendNumber(out, "client", s.client());
-            appendNumber(out, "first", s.firstNumber());
-            appendNumber(out, "count", s.operations().size());
-        } else if (signed.statement() instanceof Checkpoint s) {
-            appendNumber(out, "seq", s.seq());
-            appendDigest(out, s.state());
-            appendNumber(out, "by", s.replica());
-        } else if (signed.statement() instanceof OutcomeVote s) {
-            appendNumber(out, "seq", s.seq());
-            appendDigest(out, s.digest());
-            appendNumber(out, "by", s.replica());
-        } else if (signed.statement() instanceof ViewChange s) {
-            appendNumber(out, "view", s.view());
-            appendNumber(out, "stable", s.stable().seq());
-            out.append(",\"prepared\":\"");
-            String separator = "";
-            for (PreparedCertificate c : s.prepared()) {
-                out.append(separator)
-                        .append(c.seq())
-                        .append('@')
-                        .append(c.view())
-                        .append(':')
-                        .append(c.digest());
-                separator = " ";
+        switch (signed.statement()) {
+            case Vote s -> {
+                appendNumber(out, "view", s.view());
+                appendNumber(out, "seq", s.seq());
+                appendText(out, "digest", s.digest());
+                appendNumber(out, "by", s.replica());
             }
-            out.append('"');
-            appendNumber(out, "by", s.replica());
-        } else if (signed.statement() instanceof NewView s) {
-            appendNumber(out, "view", s.view());
-            out.append(",\"changesOf\":\"");
-            String separator = "";
-            for (Signed<ViewChange> viewChange : s.viewChanges()) {
-                out.append(separator).append(viewChange.statement().replica());
-                separator = " ";
+            case Request s -> {
+                appendNumber(out, "client", s.client());
+                appendNumber(out, "first", s.firstNumber());
+                appendNumber(out, "count", s.operations().size());
             }
-            out.append('"');
-            appendNumber(out, "count", s.prePrepares().size());
-            appendNumber(out, "by", s.replica());
+            case Checkpoint s -> {
+                appendNumber(out, "seq", s.seq());
+                appendText(out, "digest", s.state());
+                appendNumber(out, "by", s.replica());
+            }
+            case OutcomeVote s -> {
+                appendNumber(out, "seq", s.seq());
+                appendText(out, "digest", s.digest());
+                appendNumber(out, "by", s.replica());
+            }
+            case ViewChange s -> {
+                appendNumber(out, "view", s.view());
+                appendNumber(out, "stable", s.stable().seq());
+                appendList(out, "prepared", s.prepared(), c -> c.seq() + "@" + c.view() + ":" + c.digest());
+                appendNumber(out, "by", s.replica());
+            }
+            case NewView s -> {
+                appendNumber(out, "view", s.view());
+                appendList(
+                        out,
+                        "changesOf",
+                        s.viewChanges(),
+                        change -> change.statement().replica());
+                appendNumber(out, "count", s.prePrepares().size());
+                appendNumber(out, "by", s.replica());
+            }
+            case ReplyRoot _ -> {}
         }
     }
 
     private static void appendBatch(Batch batch, StringBuilder out) {
         appendNumber(out, "time", batch.timeMillis());
-        out.append(",\"requests\":\"");
-        String separator = "";
-        for (Signed<Request> request : batch.requests()) {
-            Request r = request.statement();
-            out.append(separator).append(r.client()).append('#').append(r.firstNumber());
-            separator = " ";
-        }
-        out.append('"');
+        appendList(
+                out,
+                "requests",
+                batch.requests(),
+                r -> r.statement().client() + "#" + r.statement().firstNumber());
     }
 
-    private static void appendReply(Reply reply, StringBuilder out) {
-        out.append(",\"items\":\"");
-        String separator = "";
-        for (Reply.Item item : reply.items()) {
-            out.append(separator)
-                    .append('#')
-                    .append(item.leaf().number())
-                    .append('=')
-                    .append(item.leaf().result());
-            separator = " ";
-        }
-        out.append('"');
+    private static <T> void appendList(StringBuilder out, String name, List<T> elements, Function<T, Object> text) {
+        appendText(out, name, elements.stream().map(text).map(Object::toString).collect(Collectors.joining(" ")));
+    }
+
+    private static void appendText(StringBuilder out, String name, Object value) {
+        out.append(",\"").append(name).append("\":\"").append(value).append('"');
     }
 
     private static void appendNumber(StringBuilder out, String name, long value) {
         out.append(",\"").append(name).append("\":").append(value);
-    }
-
-    private static void appendDigest(StringBuilder out, Digest digest) {
-        out.append(",\"digest\":\"").append(digest).append('"');
     }
 }

@@ -1,14 +1,19 @@
 package io.pbft.simulator.world;
 
+import static io.pbft.simulator.world.SplitMix64.mix;
+
 import io.pbft.crypto.Bytes;
 import io.pbft.protocol.Link;
+import io.pbft.protocol.ReplyLeaf;
 import io.pbft.protocol.ReplyRoot;
 import io.pbft.protocol.Statement;
 import io.pbft.protocol.message.Batch;
 import io.pbft.protocol.message.BatchBody;
 import io.pbft.protocol.message.BatchFetch;
 import io.pbft.protocol.message.Checkpoint;
+import io.pbft.protocol.message.CheckpointCertificate;
 import io.pbft.protocol.message.Commit;
+import io.pbft.protocol.message.CommitCertificate;
 import io.pbft.protocol.message.Decision;
 import io.pbft.protocol.message.Held;
 import io.pbft.protocol.message.Message;
@@ -17,7 +22,6 @@ import io.pbft.protocol.message.OutcomeVote;
 import io.pbft.protocol.message.Outline;
 import io.pbft.protocol.message.PrePrepare;
 import io.pbft.protocol.message.Prepare;
-import io.pbft.protocol.message.PreparedCertificate;
 import io.pbft.protocol.message.ProposedBatch;
 import io.pbft.protocol.message.RequestNotice;
 import io.pbft.protocol.message.Signed;
@@ -35,6 +39,7 @@ import io.pbft.protocol.message.client.Reply;
 import io.pbft.protocol.message.client.ReplyFetch;
 import io.pbft.protocol.message.client.Request;
 import io.pbft.protocol.message.client.SpreadRequest;
+import java.util.List;
 
 /**
  * Computes a 64-bit hash of a message's content that is the same on every machine. Record hash codes are unsuitable,
@@ -45,178 +50,119 @@ public final class MessageHash {
 
     public static long of(Message message) {
         long type = message.type().code();
-        if (message instanceof Signed<?> signed) {
-            return SplitMix64.mix(type, of(signed.statement()));
-        } else if (message instanceof ProposedBatch m) {
-            return SplitMix64.mix(type, of(m.prePrepare().statement()), of(m.batch()));
-        } else if (message instanceof Reply m) {
-            return SplitMix64.mix(type, ofReply(m));
-        } else if (message instanceof ReplyFetch m) {
-            return SplitMix64.mix(type, m.epoch(), m.number());
-        } else if (message instanceof Refusal m) {
-            return SplitMix64.mix(type, m.epoch(), m.number(), m.reason().code());
-        } else if (message instanceof ReadRequest m) {
-            return SplitMix64.mix(
-                    type, m.nonce(), (m.upToDate() ? 1L : 0L) + (m.fullResult() ? 2L : 0L), of(m.operation()));
-        } else if (message instanceof ReadReply m) {
-            long head = SplitMix64.mix(
-                    m.nonce(), m.seq(), m.timeMillis(), m.outcome().code());
-            return SplitMix64.mix(type, head, m.digest().prefix(), m.result().isPresent() ? 1 : 0);
-        } else if (message instanceof Status m) {
-            long flags = (m.changingView() ? 1L : 0L) + (m.isResponse() ? 2L : 0L);
-            return SplitMix64.mix(SplitMix64.mix(type, flags), m.view(), m.lastExecuted(), m.stableSeq());
-        } else if (message instanceof Decision m) {
-            long head = SplitMix64.mix(
-                    m.certificate().view(),
-                    m.certificate().seq(),
-                    m.certificate().digest().prefix());
-            return SplitMix64.mix(type, head, of(m.batch()));
-        } else if (message instanceof StableProof m) {
-            return SplitMix64.mix(
-                    type, m.certificate().seq(), m.certificate().state().prefix());
-        } else if (message instanceof BatchFetch m) {
-            long key = type;
-            for (var digest : m.digests()) {
-                key = SplitMix64.mix(key, digest.prefix());
+        return switch (message) {
+            case Signed<?>(Statement statement, var _) -> mix(type, of(statement));
+            case ProposedBatch(var prePrepare, var batch) -> mix(type, of(prePrepare.statement()), of(batch));
+            case Reply(var root, var items) -> mix(type, fold(of(root.statement()), items, MessageHash::addItem));
+            case ReplyFetch(long epoch, long number) -> mix(type, epoch, number);
+            case Refusal(long epoch, long number, var reason) -> mix(type, epoch, number, reason.code());
+            case ReadRequest(long nonce, boolean upToDate, boolean fullResult, var operation, var _) ->
+                mix(type, nonce, bits(upToDate, fullResult), of(operation));
+            case ReadReply(long nonce, long seq, long time, var outcome, var digest, var result) ->
+                mix(type, mix(nonce, seq, time, outcome.code()), digest.prefix(), bit(result.isPresent()));
+            case Status(long view, boolean changingView, long executed, long stable, boolean isResponse, var _) ->
+                mix(mix(type, bits(changingView, isResponse)), view, executed, stable);
+            case Decision(CommitCertificate(long view, long seq, var digest, var _), var batch) ->
+                mix(type, mix(view, seq, digest.prefix()), of(batch));
+            case StableProof(CheckpointCertificate(long seq, var state, var _)) -> mix(type, seq, state.prefix());
+            case BatchFetch(var digests) -> fold(type, digests, (key, digest) -> mix(key, digest.prefix()));
+            case BatchBody(var batch) -> mix(type, of(batch));
+            case StateFetch(long seq, var paths) -> fold(mix(type, seq), paths, (key, path) -> mix(key, of(path)));
+            case StateNodes(long seq, boolean available, var nodes) ->
+                fold(
+                        mix(type, seq, bit(available)),
+                        nodes,
+                        (key, node) -> mix(key, of(node.path()), of(node.content())));
+            case Link(var approved, CheckpointCertificate(long seq, var state, var _)) ->
+                mix(type, approved.plan().era(), seq, state.prefix());
+            case SpreadRequest(var request) -> mix(type, of(request.statement()));
+            case Held(var request) -> mix(type, request.prefix());
+            case RequestNotice(int client, long epoch, long firstNumber, var _, boolean isFetch) ->
+                mix(mix(type, bit(isFetch)), client, epoch, firstNumber);
+            case Outline(var prePrepare, var partialBatch, var omitted) -> {
+                long head = mix(type, of(prePrepare.statement()), of(partialBatch));
+                yield fold(head, omitted, (key, digest) -> mix(key, digest.prefix()));
             }
-            return key;
-        } else if (message instanceof BatchBody m) {
-            return SplitMix64.mix(type, of(m.batch()));
-        } else if (message instanceof StateFetch m) {
-            long key = SplitMix64.mix(type, m.seq());
-            for (Bytes path : m.paths()) {
-                key = SplitMix64.mix(key, of(path));
+            case FollowRequest(
+                    long id,
+                    long nonce,
+                    var prefix,
+                    var _,
+                    var after,
+                    long until,
+                    boolean upToDate,
+                    boolean full,
+                    var _) ->
+                mix(mix(type, mix(id, nonce, until, bits(upToDate, full))), after.seq(), after.index(), of(prefix));
+            case Events(long id, long nonce, var availability, var upTo, var marks, var content) -> {
+                long head = mix(type, mix(id, nonce, availability.code(), bit(content.isPresent())));
+                yield fold(mix(head, upTo.seq(), upTo.index()), marks, MessageHash::addMark);
             }
-            return key;
-        } else if (message instanceof StateNodes m) {
-            long key = SplitMix64.mix(type, m.seq(), m.available() ? 1 : 0);
-            for (StateNodes.Node node : m.nodes()) {
-                key = SplitMix64.mix(key, of(node.path()), of(node.content()));
-            }
-            return key;
-        } else if (message instanceof Link m) {
-            return SplitMix64.mix(
-                    type,
-                    m.plan().plan().era(),
-                    m.border().seq(),
-                    m.border().state().prefix());
-        }
-        return ofVersion2Message(type, message);
-    }
-
-    private static long ofVersion2Message(long type, Message message) {
-        if (message instanceof SpreadRequest m) {
-            return SplitMix64.mix(type, of(m.request().statement()));
-        } else if (message instanceof Held m) {
-            return SplitMix64.mix(type, m.request().prefix());
-        } else if (message instanceof RequestNotice m) {
-            return SplitMix64.mix(SplitMix64.mix(type, m.isFetch() ? 1 : 0), m.client(), m.epoch(), m.firstNumber());
-        } else if (message instanceof Outline m) {
-            long key = SplitMix64.mix(type, of(m.prePrepare().statement()), of(m.partialBatch()));
-            for (var digest : m.omittedDigests()) {
-                key = SplitMix64.mix(key, digest.prefix());
-            }
-            return key;
-        } else if (message instanceof FollowRequest m) {
-            long head = SplitMix64.mix(
-                    m.id(), m.nonce(), m.untilSeq(), (m.upToDate() ? 1L : 0L) + (m.fullEvents() ? 2L : 0L));
-            return SplitMix64.mix(
-                    SplitMix64.mix(type, head), m.after().seq(), m.after().index(), of(m.prefix()));
-        } else if (message instanceof Events m) {
-            long head = SplitMix64.mix(
-                    m.id(), m.nonce(), m.availability().code(), m.content().isPresent() ? 1 : 0);
-            long key = SplitMix64.mix(
-                    SplitMix64.mix(type, head), m.upTo().seq(), m.upTo().index());
-            for (Events.ChainMark mark : m.marks()) {
-                key = SplitMix64.mix(key, mark.position().seq(), mark.digest().prefix());
-            }
-            return key;
-        }
-        throw new IllegalStateException("a message without a key: " + message.type());
+        };
     }
 
     private static long of(Statement statement) {
         long type = statement.type().code();
-        if (statement instanceof Request s) {
-            long key = SplitMix64.mix(type, s.client(), s.epoch(), s.firstNumber());
-            key = SplitMix64.mix(key, s.lowestUnacked(), s.replier());
-            for (Bytes operation : s.operations()) {
-                key = SplitMix64.mix(key, of(operation));
+        return switch (statement) {
+            case Request s -> {
+                long head = mix(mix(type, s.client(), s.epoch(), s.firstNumber()), s.lowestUnacked(), s.replier());
+                yield fold(head, s.operations(), (key, operation) -> mix(key, of(operation)));
             }
-            return key;
-        } else if (statement instanceof PrePrepare s) {
-            return SplitMix64.mix(
-                    SplitMix64.mix(type, s.replica()),
-                    s.view(),
-                    s.seq(),
-                    s.digest().prefix());
-        } else if (statement instanceof Prepare s) {
-            return SplitMix64.mix(
-                    SplitMix64.mix(type, s.replica()),
-                    s.view(),
-                    s.seq(),
-                    s.digest().prefix());
-        } else if (statement instanceof Commit s) {
-            return SplitMix64.mix(
-                    SplitMix64.mix(type, s.replica()),
-                    s.view(),
-                    s.seq(),
-                    s.digest().prefix());
-        } else if (statement instanceof Checkpoint s) {
-            return SplitMix64.mix(
-                    SplitMix64.mix(type, s.replica()), s.seq(), s.state().prefix());
-        } else if (statement instanceof OutcomeVote s) {
-            return SplitMix64.mix(
-                    SplitMix64.mix(type, s.replica(), s.era()),
-                    s.seq(),
-                    s.digest().prefix());
-        } else if (statement instanceof ViewChange s) {
-            long key = SplitMix64.mix(
-                    SplitMix64.mix(type, s.replica()),
-                    s.view(),
-                    s.stable().seq(),
-                    s.stable().state().prefix());
-            for (PreparedCertificate certificate : s.prepared()) {
-                key = SplitMix64.mix(
-                        key,
-                        certificate.view(),
-                        certificate.seq(),
-                        certificate.digest().prefix());
+            case PrePrepare(long view, long seq, var digest, int by) -> mix(mix(type, by), view, seq, digest.prefix());
+            case Prepare(long view, long seq, var digest, int by) -> mix(mix(type, by), view, seq, digest.prefix());
+            case Commit(long view, long seq, var digest, int by) -> mix(mix(type, by), view, seq, digest.prefix());
+            case Checkpoint(long seq, var state, int by, var _, var _, var _) ->
+                mix(mix(type, by), seq, state.prefix());
+            case OutcomeVote(long era, long seq, var digest, int by) -> mix(mix(type, by, era), seq, digest.prefix());
+            case ViewChange(long view, CheckpointCertificate(long seq, var state, var _), var prepared, int by) -> {
+                long head = mix(mix(type, by), view, seq, state.prefix());
+                yield fold(
+                        head,
+                        prepared,
+                        (key, c) -> mix(key, c.view(), c.seq(), c.digest().prefix()));
             }
-            return key;
-        } else if (statement instanceof NewView s) {
-            long key = SplitMix64.mix(SplitMix64.mix(type, s.replica()), s.view());
-            for (Signed<ViewChange> viewChange : s.viewChanges()) {
-                key = SplitMix64.mix(key, of(viewChange.statement()));
-            }
-            for (Signed<PrePrepare> prePrepare : s.prePrepares()) {
-                key = SplitMix64.mix(key, of(prePrepare.statement()));
-            }
-            return key;
-        } else if (statement instanceof ReplyRoot s) {
-            return SplitMix64.mix(
-                    SplitMix64.mix(type, s.replica()), s.view(), s.root().prefix(), s.leaves());
-        }
-        throw new IllegalStateException("a statement without a key: " + statement.type());
+            case NewView(long view, var viewChanges, var prePrepares, int by) ->
+                addStatements(addStatements(mix(mix(type, by), view), viewChanges), prePrepares);
+            case ReplyRoot(long view, var root, int leaves, int by) -> mix(mix(type, by), view, root.prefix(), leaves);
+        };
     }
 
     private static long of(Batch batch) {
-        long key = batch.timeMillis();
-        for (Signed<Request> request : batch.requests()) {
-            key = SplitMix64.mix(key, of(request.statement()));
+        return addStatements(batch.timeMillis(), batch.requests());
+    }
+
+    private static long addStatements(long head, List<? extends Signed<?>> statements) {
+        return fold(head, statements, (key, signed) -> mix(key, of(signed.statement())));
+    }
+
+    private static long addItem(long key, Reply.Item item) {
+        ReplyLeaf leaf = item.leaf();
+        long position = mix(leaf.epoch(), leaf.number(), leaf.seq(), item.index());
+        return mix(key, position, leaf.result().prefix(), bit(item.result().isPresent()));
+    }
+
+    private static long addMark(long key, Events.ChainMark mark) {
+        return mix(key, mark.position().seq(), mark.digest().prefix());
+    }
+
+    private interface Mixer<T> {
+        long add(long key, T element);
+    }
+
+    private static <T> long fold(long head, List<T> elements, Mixer<T> mixer) {
+        long key = head;
+        for (T element : elements) {
+            key = mixer.add(key, element);
         }
         return key;
     }
 
-    private static long ofReply(Reply reply) {
-        long key = of(reply.root().statement());
-        for (Reply.Item item : reply.items()) {
-            long leaf = SplitMix64.mix(
-                    item.leaf().epoch(), item.leaf().number(), item.leaf().seq(), item.index());
-            key = SplitMix64.mix(
-                    key, leaf, item.leaf().result().prefix(), item.result().isPresent() ? 1 : 0);
-        }
-        return key;
+    private static long bit(boolean flag) {
+        return flag ? 1 : 0;
+    }
+
+    private static long bits(boolean low, boolean high) {
+        return bit(low) + 2 * bit(high);
     }
 
     /** Returns a well-distributed hash of a byte string. */
@@ -231,6 +177,6 @@ public final class MessageHash {
                 word = 0;
             }
         }
-        return SplitMix64.mix(key, word);
+        return mix(key, word);
     }
 }

@@ -2,14 +2,20 @@ package io.pbft.simulator.transcript;
 
 import io.pbft.crypto.Bytes;
 import io.pbft.crypto.Digest;
+import io.pbft.protocol.Link;
+import io.pbft.protocol.ReplyRoot;
 import io.pbft.protocol.message.Batch;
 import io.pbft.protocol.message.BatchBody;
 import io.pbft.protocol.message.BatchFetch;
 import io.pbft.protocol.message.Checkpoint;
 import io.pbft.protocol.message.Decision;
+import io.pbft.protocol.message.Held;
 import io.pbft.protocol.message.Message;
 import io.pbft.protocol.message.NewView;
+import io.pbft.protocol.message.OutcomeVote;
+import io.pbft.protocol.message.Outline;
 import io.pbft.protocol.message.ProposedBatch;
+import io.pbft.protocol.message.RequestNotice;
 import io.pbft.protocol.message.Signed;
 import io.pbft.protocol.message.StableProof;
 import io.pbft.protocol.message.StateFetch;
@@ -17,8 +23,15 @@ import io.pbft.protocol.message.StateNodes;
 import io.pbft.protocol.message.Status;
 import io.pbft.protocol.message.ViewChange;
 import io.pbft.protocol.message.Vote;
+import io.pbft.protocol.message.client.Events;
+import io.pbft.protocol.message.client.FollowRequest;
+import io.pbft.protocol.message.client.ReadReply;
+import io.pbft.protocol.message.client.ReadRequest;
+import io.pbft.protocol.message.client.Refusal;
 import io.pbft.protocol.message.client.Reply;
+import io.pbft.protocol.message.client.ReplyFetch;
 import io.pbft.protocol.message.client.Request;
+import io.pbft.protocol.message.client.SpreadRequest;
 import java.util.Map;
 import java.util.TreeMap;
 
@@ -40,65 +53,68 @@ final class MessageText {
     }
 
     private String fields(Message message) {
-        if (message instanceof Signed<?> signed) {
-            return statement(signed);
-        } else if (message instanceof ProposedBatch m) {
-            return statement(m.prePrepare()) + " " + batch(m.batch());
-        } else if (message instanceof Reply m) {
-            StringBuilder text = new StringBuilder();
-            for (Reply.Item item : m.items()) {
-                text.append(" #")
-                        .append(item.leaf().number())
-                        .append(" at ")
-                        .append(item.leaf().seq())
-                        .append(" = ");
-                text.append(item.result().map(Bytes::toUtf8).orElse("(digest)"));
+        return switch (message) {
+            case Signed<?> signed -> statement(signed);
+            case ProposedBatch m -> statement(m.prePrepare()) + " " + batch(m.batch());
+            case Reply m -> {
+                StringBuilder text = new StringBuilder();
+                for (Reply.Item item : m.items()) {
+                    text.append(" #")
+                            .append(item.leaf().number())
+                            .append(" at ")
+                            .append(item.leaf().seq())
+                            .append(" = ");
+                    text.append(item.result().map(Bytes::toUtf8).orElse("(digest)"));
+                }
+                yield text.toString();
             }
-            return text.toString();
-        } else if (message instanceof Status m) {
-            return " view " + m.view() + " executed " + m.lastExecuted() + " stable " + m.stableSeq();
-        } else if (message instanceof Decision m) {
-            return " view " + m.certificate().view() + " seq " + m.certificate().seq() + " "
-                    + name(m.certificate().digest());
-        } else if (message instanceof StableProof m) {
-            return " seq " + m.certificate().seq() + " state "
-                    + name(m.certificate().state());
-        } else if (message instanceof BatchBody m) {
-            return " " + batch(m.batch());
-        } else if (message instanceof BatchFetch m) {
-            return " " + m.digests().stream().map(this::name).toList();
-        } else if (message instanceof StateFetch m) {
-            return " seq " + m.seq() + " nodes " + m.paths().size();
-        } else if (message instanceof StateNodes m) {
-            return " seq " + m.seq() + " nodes " + m.nodes().size();
-        }
-        return "";
+            case Status m -> " view " + m.view() + " executed " + m.lastExecuted() + " stable " + m.stableSeq();
+            case Decision m ->
+                " view " + m.certificate().view() + " seq " + m.certificate().seq() + " "
+                        + name(m.certificate().digest());
+            case StableProof m ->
+                " seq " + m.certificate().seq() + " state "
+                        + name(m.certificate().state());
+            case BatchBody m -> " " + batch(m.batch());
+            case BatchFetch m -> " " + m.digests().stream().map(this::name).toList();
+            case StateFetch m -> " seq " + m.seq() + " nodes " + m.paths().size();
+            case StateNodes m -> " seq " + m.seq() + " nodes " + m.nodes().size();
+            case Outline _,
+                    SpreadRequest _,
+                    ReplyFetch _,
+                    Refusal _,
+                    ReadRequest _,
+                    ReadReply _,
+                    Link _,
+                    Held _,
+                    RequestNotice _,
+                    FollowRequest _,
+                    Events _ -> "";
+        };
     }
 
     private String statement(Signed<?> signed) {
-        if (signed.statement() instanceof Vote s) {
-            return " view " + s.view() + " seq " + s.seq() + " " + name(s.digest());
-        } else if (signed.statement() instanceof Request s) {
-            return " " + request(s);
-        } else if (signed.statement() instanceof Checkpoint s) {
-            return " seq " + s.seq() + " state " + name(s.state());
-        } else if (signed.statement() instanceof ViewChange s) {
-            return " to view " + s.view() + ", stable " + s.stable().seq() + ", prepared "
-                    + s.prepared().stream()
-                            .map(c -> "seq " + c.seq() + " in view " + c.view() + " " + name(c.digest()))
-                            .toList();
-        } else if (signed.statement() instanceof NewView s) {
-            return " view " + s.view() + ", from "
-                    + s.viewChanges().stream()
-                            .map(change -> change.statement().replica())
-                            .toList()
-                    + ", proposes "
-                    + s.prePrepares().stream()
-                            .map(p -> "seq " + p.statement().seq() + " "
-                                    + name(p.statement().digest()))
-                            .toList();
-        }
-        return "";
+        return switch (signed.statement()) {
+            case Vote s -> " view " + s.view() + " seq " + s.seq() + " " + name(s.digest());
+            case Request s -> " " + request(s);
+            case Checkpoint s -> " seq " + s.seq() + " state " + name(s.state());
+            case ViewChange s ->
+                " to view " + s.view() + ", stable " + s.stable().seq() + ", prepared "
+                        + s.prepared().stream()
+                                .map(c -> "seq " + c.seq() + " in view " + c.view() + " " + name(c.digest()))
+                                .toList();
+            case NewView s ->
+                " view " + s.view() + ", from "
+                        + s.viewChanges().stream()
+                                .map(change -> change.statement().replica())
+                                .toList()
+                        + ", proposes "
+                        + s.prePrepares().stream()
+                                .map(p -> "seq " + p.statement().seq() + " "
+                                        + name(p.statement().digest()))
+                                .toList();
+            case OutcomeVote _, ReplyRoot _ -> "";
+        };
     }
 
     private static String batch(Batch batch) {

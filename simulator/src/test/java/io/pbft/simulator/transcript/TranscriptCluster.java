@@ -294,11 +294,9 @@ final class TranscriptCluster {
             if (driver == null) {
                 return;
             }
-            VerifierResult verdict = world.verifier().verify(letter.from, letter.message);
-            if (verdict instanceof VerifierResult.Accepted accepted) {
-                handle(new Input.Received(accepted.message()));
-            } else if (verdict instanceof VerifierResult.Rejected rejected) {
-                appendLine("  r" + index + " rejects: " + rejected.reason());
+            switch (world.verifier().verify(letter.from, letter.message)) {
+                case VerifierResult.Accepted(var message) -> handle(new Input.Received(message));
+                case VerifierResult.Rejected(var reason, var _) -> appendLine("  r" + index + " rejects: " + reason);
             }
         }
 
