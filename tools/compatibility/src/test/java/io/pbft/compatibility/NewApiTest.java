@@ -28,7 +28,8 @@ class NewApiTest {
     @CsvSource({
         "new-api.txt, 15e36627c9e1094a3ac6956388c94747e22c448da53908dde370bd4717253827",
         "new-api-5.txt, 33fc65a9c31fccc187d2c9a533a6159350da144fdfeeeca4d02caf21a2056fb1",
-        "new-api-6.txt, 238d039c87539298376ffa428ebac1cd21f21948ffaabcc4524f525e654c94e4"
+        "new-api-6.txt, 238d039c87539298376ffa428ebac1cd21f21948ffaabcc4524f525e654c94e4",
+        "new-api-7.txt, 34c21c2b525d9e9b9a4fde9ae85e135788aece8e4758cf6d6f03c148ea010097"
     })
     void listOfAReleasedLevelIsFrozen(String file, String sha256) throws Exception {
         byte[] text = (String.join("\n", Files.readAllLines(DIRECTORY.resolve(file))) + "\n").getBytes(UTF_8);

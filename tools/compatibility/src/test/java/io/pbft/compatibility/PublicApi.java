@@ -45,9 +45,9 @@ final class PublicApi {
     /** The package trees that {@code JarClassLoader} shares with a jar. */
     private static final Pattern SHARED = Pattern.compile("io\\.pbft\\.(checkpoint|crypto|protocol|replica)\\.");
 
-    /** The types and methods of those trees that only configure a cluster or host a jar, which no service needs. */
+    /** The types of those trees that only configure a cluster or host a jar, which no service needs. */
     private static final Pattern HOST = Pattern.compile("io\\.pbft\\.(replica\\.server"
-            + "|replica\\.(service\\.(JarStore|MissingJarError|PinnedJar|PinnedServices)|.*\\.pinnedServices)"
+            + "|replica\\.service\\.(JarStore|PinnedJar)"
             + "|protocol\\.(ClusterConfig|ProtocolParameters))\\b");
 
     private PublicApi() {}

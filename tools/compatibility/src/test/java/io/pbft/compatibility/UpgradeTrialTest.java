@@ -18,8 +18,8 @@ import org.junit.jupiter.api.io.TempDir;
 class UpgradeTrialTest {
     @Test
     void trialCompilesAgainstThePreviousRelease(@TempDir Path classes) throws IOException {
-        List<String> words = new ArrayList<>(List.of(
-                "-proc:none", "--release", "17", "-cp", ApiRecord.BASELINE.toString(), "-d", classes.toString()));
+        List<String> words =
+                new ArrayList<>(List.of("-proc:none", "-cp", ApiRecord.BASELINE.toString(), "-d", classes.toString()));
         try (Stream<Path> files = Files.walk(Path.of("src/released/java"))) {
             files.map(Path::toString).filter(file -> file.endsWith(".java")).forEach(words::add);
         }
