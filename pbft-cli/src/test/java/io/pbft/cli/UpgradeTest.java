@@ -129,8 +129,7 @@ class UpgradeTest {
         Path dir = firstRelease("all");
         assertRefusesToStart(dir, 0);
         assertThat(CommandRun.of("client", "add", "--dir", dir).err()).contains("lists no administrators");
-        assertThat(CommandRun.of("params", "set", "--dir", dir, "window=512", "--after", 640)
-                        .err())
+        assertThat(CommandRun.of("params", "set", "--dir", dir, "window=512").err())
                 .contains("pbft upgrade activate");
         assertThat(run("upgrade", "activate", "--dir", dir, "--dry-run")).contains("Nothing was changed");
         assertThat(run("upgrade", "activate", "--dir", dir)).contains("admin-0", "Then start all replicas again");

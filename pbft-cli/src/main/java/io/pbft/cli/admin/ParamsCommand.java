@@ -24,7 +24,6 @@ import java.util.function.Supplier;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Model.CommandSpec;
-import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
 import picocli.CommandLine.Spec;
 
@@ -61,19 +60,11 @@ public final class ParamsCommand extends CommandGroup {
                 description = "A parameter name from cluster.json and its new value.")
         private List<String> assignments;
 
-        @Option(names = "--after", paramLabel = "NUMBER", hidden = true)
-        private long afterSeq;
-
         @Mixin
         private ProposeOptions proposal;
 
         @Override
         public Integer call() {
-            if (afterSeq != 0) {
-                throw CliException.usage("--after no longer applies, because the running replicas choose the sequence"
-                        + " number. If the cluster has no administrators, first migrate it with"
-                        + " 'pbft upgrade activate'");
-            }
             if (proposal.isRequested()) {
                 return proposal.writeEvenIfStalled(
                         () -> assignments.stream().map(SetCommand::action).toList());

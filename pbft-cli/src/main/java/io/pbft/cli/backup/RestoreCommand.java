@@ -83,8 +83,7 @@ public final class RestoreCommand implements Callable<Integer> {
     @Mixin
     private RestoredTimers timers;
 
-    @Mixin
-    private RestoredClients clients;
+    private final RestoredClients clients = new RestoredClients();
 
     @Mixin
     private RiskOptions risks;

@@ -17,14 +17,9 @@ import java.util.TreeMap;
 import java.util.TreeSet;
 import java.util.function.BiConsumer;
 import java.util.stream.Stream;
-import picocli.CommandLine.Option;
 
 /** Restores each client's ID, name, permissions and revocation with a new key, because services store data for these IDs. */
 final class RestoredClients {
-    /** Scripts that follow the manual of 0.9.0 pass this option. */
-    @Option(names = "--keep-clients", hidden = true)
-    boolean isRequested;
-
     /** The old clients, by the keys of their system entries. */
     private final Map<Bytes, Registration> registered = new TreeMap<>();
 

@@ -90,7 +90,7 @@ class RestoreRisksTest {
     @Test
     void staleBackupIsRestoredOnlyIfItsRisksAreAccepted() {
         Path stale = old.resolve("stopped-3");
-        assertRefused(CommandRun.of("restore", "--keep-clients", config(), "--dir", restored, stale), "journals of 1 ");
+        assertRefused(CommandRun.of("restore", config(), "--dir", restored, stale), "journals of 1 ");
 
         CommandRun restore = CommandRun.of("restore", "--accept-risks", config(), "--dir", restored, stale);
 
@@ -149,9 +149,7 @@ class RestoreRisksTest {
     void restoreRefusesAWildcardAddress() {
         Path backup = old.resolve("live");
 
-        assertRefused(
-                CommandRun.of("restore", "--dir", restored, config(), "--keep-clients", "--host=0.0.0.0", backup),
-                "is a wildcard");
+        assertRefused(CommandRun.of("restore", "--dir", restored, config(), "--host=0.0.0.0", backup), "is a wildcard");
         assertThat(restore("live").exit()).isZero();
     }
 
@@ -201,10 +199,8 @@ class RestoreRisksTest {
         run("backup", "--dir", dir, dir.resolve("5"));
 
         String config = "--config=" + dir.resolve("cluster.json");
-        assertRefused(
-                CommandRun.of("restore", "--keep-clients", config, "--dir", restored, dir.resolve("4")),
-                "before 0.7.0");
-        run("restore", "--keep-clients", config, "--dir", restored, dir.resolve("5"));
+        assertRefused(CommandRun.of("restore", config, "--dir", restored, dir.resolve("4")), "before 0.7.0");
+        run("restore", config, "--dir", restored, dir.resolve("5"));
     }
 
     @Test

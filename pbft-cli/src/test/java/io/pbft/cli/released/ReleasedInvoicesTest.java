@@ -109,16 +109,7 @@ class ReleasedInvoicesTest {
         Path backup = root.resolve("stopped.backup");
         Path dir = root.resolve("restored");
         CommandRun restore = CommandRun.of(
-                "restore",
-                "--strict",
-                "--keep-clients",
-                "--config",
-                genesis,
-                "--dir",
-                dir,
-                "--replay-service",
-                jars,
-                backup);
+                "restore", "--strict", "--config", genesis, "--dir", dir, "--replay-service", jars, backup);
 
         assertThat(restore.err())
                 .contains("did not confirm the outcomes", "belong to no organization", "--accept-risks");

@@ -38,11 +38,6 @@ public record Charter(Digest id, int threshold, List<Organization> organizations
     /** The feature that a replica reports if its build supports charters. */
     public static final String FEATURE = "charter";
 
-    /** Internal. The feature that a replica reports if it supports the actions for clients that release 0.5.0 adds. */
-    @ApiStatus.Internal
-    @SuppressWarnings("exports")
-    public static final String EXTENDED_FEATURE = "extended-charter";
-
     public Charter {
         organizations = organizations.stream()
                 .sorted(Comparator.comparingInt(Organization::id))

@@ -95,7 +95,7 @@ public record Proposal(Digest clusterId, Digest charterId, long nonce, long expi
         return actions.get(0).kind();
     }
 
-    /** Internal. Returns whether the proposal needs replicas that report {@link Charter#EXTENDED_FEATURE}. */
+    /** Internal. Returns whether the proposal has an action for clients that release 0.5.0 added. */
     @ApiStatus.Internal
     @SuppressWarnings("exports")
     public boolean needsExtendedCharter() {

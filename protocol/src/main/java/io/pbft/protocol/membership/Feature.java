@@ -1,10 +1,7 @@
 package io.pbft.protocol.membership;
 
 import io.pbft.crypto.Digest;
-import io.pbft.protocol.governance.Charter;
 import io.pbft.protocol.legacy.LayerChecks;
-import java.util.List;
-import java.util.stream.Stream;
 
 /**
  * Declares every change to replicated results or state, with the release that introduced it. A cluster starts with the
@@ -17,10 +14,10 @@ import java.util.stream.Stream;
  */
 public enum Feature {
     /** Administrators list and cancel timers. It is active from its first use. */
-    TIMER_ADMINISTRATION(Release.V0_3, "timer-administration"),
+    TIMER_ADMINISTRATION(Release.V0_3),
 
     /** Recovery agents renew the replicas' keys. It is active from the first plan with an agent. */
-    PROACTIVE_RECOVERY(Release.V0_3, "proactive-recovery"),
+    PROACTIVE_RECOVERY(Release.V0_3),
 
     /** The etcd and guest services exist. Version 2 of each service activates it. */
     ETCD_AND_GUESTS(Release.V0_3),
@@ -32,13 +29,13 @@ public enum Feature {
     SETTINGS(Release.V0_4),
 
     /** Replicas remove old renewals from the state. {@link ServiceChange#activatesPruning} or a charter activates it. */
-    RENEWAL_PRUNING(Release.V0_4, "renewal-pruning"),
+    RENEWAL_PRUNING(Release.V0_4),
 
     /** Organizations govern the cluster. It is active from the plan that adopts a charter. */
-    CHARTER(Release.V0_4, Charter.FEATURE),
+    CHARTER(Release.V0_4),
 
     /** Grants, ledger budgets and ownerless auditors. It is active from the first proposal that uses one. */
-    EXTENDED_CHARTER(Release.V0_5, Charter.EXTENDED_FEATURE),
+    EXTENDED_CHARTER(Release.V0_5),
 
     /** Bundles and timers cannot reach a disabled service. {@link LayerChecks} describes its activation. */
     LAYER_CHECKS(Release.V0_5),
@@ -95,24 +92,9 @@ public enum Feature {
     OPERATION_LIMITS(Release.V0_10);
 
     private final Release release;
-    private final String reportedName;
 
     Feature(Release release) {
-        this(release, "");
-    }
-
-    /** @param reportedName the name that clients of release 0.9.0 look for in a replica's status */
-    Feature(Release release, String reportedName) {
         this.release = release;
-        this.reportedName = reportedName;
-    }
-
-    /** Returns the names that a replica of this build lists in its status. */
-    public static List<String> reportedNames() {
-        return Stream.of(values())
-                .map(feature -> feature.reportedName)
-                .filter(name -> !name.isEmpty())
-                .toList();
     }
 
     public Release release() {

@@ -28,7 +28,7 @@ import java.util.TreeMap;
  * @param services the versions of every versioned service in the build, by name; {@code service} is empty if there are
  *     several. It also lists the {@link FeatureLevel}, the {@link OutcomeConfirmation}, and in an older cluster the
  *     {@link LayerChecks}
- * @param features the optional administrative operations that the build can execute
+ * @param features a fixed list for scripts, because newer features belong to a {@link FeatureLevel}
  */
 @JsonIgnoreProperties(ignoreUnknown = true)
 public record Versions(
@@ -44,6 +44,9 @@ public record Versions(
 
     /** The versions assumed for a build that does not report any. */
     public static final Versions VERSION_1_DEFAULTS = new Versions(1, 1, 1, "", List.of(), Map.of(), List.of());
+
+    private static final List<String> FEATURES =
+            List.of("timer-administration", "proactive-recovery", "renewal-pruning", "charter", "extended-charter");
 
     /** Supplies defaults for the fields that a faulty replica omits. */
     public Versions {
@@ -75,6 +78,6 @@ public record Versions(
                 service.name(),
                 service.versions(),
                 services,
-                Feature.reportedNames());
+                FEATURES);
     }
 }
