@@ -4,6 +4,7 @@ import io.pbft.crypto.Digest;
 import io.pbft.protocol.Era;
 import io.pbft.protocol.Link;
 import io.pbft.protocol.codec.Codec;
+import io.pbft.protocol.message.AwaitedField;
 import io.pbft.protocol.message.Batch;
 import io.pbft.protocol.message.BatchBody;
 import io.pbft.protocol.message.BatchFetch;
@@ -176,14 +177,14 @@ final class CatchUp {
         // arrived.
         boolean rejoining = state.isRejoining();
         boolean needsProofs = rejoining && state.rejoinBound() < 0;
+        long awaitedSeq = rejoining ? Math.max(0, state.rejoinBound()) : awaitedCheckpointSeq(state.abstainsUpToSeq());
         return new Status(
                 state.view(),
                 state.status() == ReplicaReport.Status.VIEW_CHANGE,
                 state.lastExecuted(),
                 needsProofs ? 0 : state.lowWaterMark(),
                 isResponse,
-                clocks.encodeAwaitedField(
-                        rejoining ? Math.max(0, state.rejoinBound()) : awaitedCheckpointSeq(state.abstainsUpToSeq())));
+                clocks.nextAwaitedField(awaitedSeq).encode());
     }
 
     /**
@@ -241,13 +242,17 @@ final class CatchUp {
     }
 
     void onStatus(int from, Status status, Effects out) {
-        if (status.isSlowPrimaryReport()) {
-            complaints.add(from, status.view());
-            return;
+        switch (status.awaited()) {
+            case AwaitedField.ClockReading(long millis) -> clocks.onClockReading(from, millis, out);
+            case AwaitedField.Checkpoint(long seq) -> clocks.onAwaitedCheckpoint(from, seq);
+            case AwaitedField.SlowPrimaryReport _ -> {
+                complaints.add(from, status.view());
+                return;
+            }
         }
         Peer peer = peers[from];
         peerStatuses.onStatus(from, status);
-        long awaitedSeq = clocks.decodeAwaitedField(from, status.awaitedSeq(), out);
+        long awaitedSeq = clocks.awaitedSeq(from);
         idleCheckpoints.setAwaitedSeq(from, awaitedSeq);
         preferredPrimary.onStatus(from, status, awaitedSeq);
         if (status.stableSeq() <= state.config.era().base().seq()) {

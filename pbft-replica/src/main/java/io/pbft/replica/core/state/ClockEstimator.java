@@ -1,5 +1,6 @@
 package io.pbft.replica.core.state;
 
+import io.pbft.protocol.message.AwaitedField;
 import io.pbft.replica.core.Concern;
 import io.pbft.replica.core.CoreEvent;
 import io.pbft.replica.core.Effects;
@@ -17,14 +18,6 @@ import java.util.TreeSet;
  * until they catch up, and operations continue to execute with that time.
  */
 public final class ClockEstimator {
-    /**
-     * Marks the {@code awaitedSeq} field of a STATUS as a clock reading. STATUS has no field for the clock, so this
-     * field carries either the awaited checkpoint or the time. A replica that does not know the flag reads a huge
-     * sequence number. That is harmless, because a primary orders no null requests for a checkpoint that is so far
-     * away.
-     */
-    private static final long CLOCK_READING_FLAG = 1L << 62;
-
     /** The number of readings kept per clock. The median is used, because a message may be delayed. */
     private static final int READINGS_MAX = 5;
 
@@ -80,34 +73,37 @@ public final class ClockEstimator {
     }
 
     /**
-     * Returns the {@code awaitedSeq} field for this replica's next STATUS. If it is waiting for checkpoint {@code number},
-     * the field alternates between that number and the clock. Clock readings must keep flowing, because a replica with
+     * Returns the awaited field for this replica's next STATUS. If it is waiting for checkpoint {@code seq}, the field
+     * alternates between that sequence number and the clock. Clock readings must keep flowing, because a replica with
      * a faulty clock rejects all PRE-PREPAREs until it knows a quorum of clocks, and the awaited checkpoint may need its
      * vote.
      */
-    public long encodeAwaitedField(long number) {
+    public AwaitedField nextAwaitedField(long seq) {
         boolean isClockDue = (state.currentTick() + state.self) / statusIntervalTicks % 2 == 0;
-        return state.wallMillis() > 0 && (number == 0 || isClockDue) ? CLOCK_READING_FLAG | state.wallMillis() : number;
+        return state.wallMillis() > 0 && (seq == 0 || isClockDue)
+                ? new AwaitedField.ClockReading(state.wallMillis())
+                : new AwaitedField.Checkpoint(seq);
     }
 
-    /**
-     * Decodes the {@code awaitedSeq} field of a peer's STATUS. Records any clock reading and returns the checkpoint that
-     * the peer is waiting for.
-     */
-    public long decodeAwaitedField(int replica, long field, Effects out) {
-        if ((field & CLOCK_READING_FLAG) == 0) {
-            awaitedSeqs[replica] = field;
-            awaitedReportTicks[replica] = state.currentTick();
-            return field;
-        }
+    /** Records the checkpoint that a peer is waiting for, which stays valid while the peer reports its clock instead. */
+    public void onAwaitedCheckpoint(int replica, long seq) {
+        awaitedSeqs[replica] = seq;
+        awaitedReportTicks[replica] = state.currentTick();
+    }
+
+    public void onClockReading(int replica, long millis, Effects out) {
         if (state.wallMillis() > 0) {
             List<Long> readings = offsetReadingsMillis.get(replica);
-            readings.add((field ^ CLOCK_READING_FLAG) - state.wallMillis());
+            readings.add(millis - state.wallMillis());
             if (readings.size() > READINGS_MAX) {
                 readings.remove(0);
             }
             reportSkewedClocks(out);
         }
+    }
+
+    /** Returns the checkpoint that a peer has recently reported as awaited, or 0. */
+    public long awaitedSeq(int replica) {
         return state.currentTick() - awaitedReportTicks[replica] < (long) AWAITED_VALID_INTERVALS * statusIntervalTicks
                 ? awaitedSeqs[replica]
                 : 0;

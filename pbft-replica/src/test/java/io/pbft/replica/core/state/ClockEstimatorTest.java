@@ -2,6 +2,7 @@ package io.pbft.replica.core.state;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.pbft.protocol.message.AwaitedField;
 import io.pbft.protocol.message.Status;
 import io.pbft.replica.core.Concern;
 import io.pbft.replica.core.CoreEvent;
@@ -144,11 +145,8 @@ class ClockEstimatorTest {
         state.setWallClock(CoreHarness.START_MILLIS);
         ClockEstimator clocks = new ClockEstimator(state);
         for (int replica = 1; replica <= ahead.length; replica++) {
-            ReplicaState other = CoreHarness.newState(world.config(replica), Recovered.nothing());
-            other.setWallClock(CoreHarness.START_MILLIS + ahead[replica - 1]);
-            assertThat(clocks.decodeAwaitedField(
-                            replica, new ClockEstimator(other).encodeAwaitedField(0), new Effects()))
-                    .isZero();
+            clocks.onClockReading(replica, CoreHarness.START_MILLIS + ahead[replica - 1], new Effects());
+            assertThat(clocks.awaitedSeq(replica)).isZero();
         }
         return clocks;
     }
@@ -191,9 +189,7 @@ class ClockEstimatorTest {
         ClockEstimator heard = new ClockEstimator(state);
         state.setWallClock(CoreHarness.START_MILLIS);
         for (int replica = 2; replica < 4; replica++) {
-            ReplicaState other = CoreHarness.newState(world.config(replica), Recovered.nothing());
-            other.setWallClock(state.wallMillis());
-            heard.decodeAwaitedField(replica, new ClockEstimator(other).encodeAwaitedField(0), new Effects());
+            heard.onClockReading(replica, state.wallMillis(), new Effects());
         }
         List<Long> awaited = new ArrayList<>();
         for (int i = 0; i < 12; i++) {
@@ -201,7 +197,12 @@ class ClockEstimatorTest {
             advance(state, interval);
             waiting.setWallClock(CoreHarness.START_MILLIS + HOUR);
             state.setWallClock(CoreHarness.START_MILLIS);
-            awaited.add(heard.decodeAwaitedField(0, said.encodeAwaitedField(i < 6 ? 8 : 0), new Effects()));
+            switch (said.nextAwaitedField(i < 6 ? 8 : 0)) {
+                case AwaitedField.ClockReading(long millis) -> heard.onClockReading(0, millis, new Effects());
+                case AwaitedField.Checkpoint(long seq) -> heard.onAwaitedCheckpoint(0, seq);
+                case AwaitedField.SlowPrimaryReport report -> throw new AssertionError(report);
+            }
+            awaited.add(heard.awaitedSeq(0));
             if (i == 5) {
                 assertThat(heard.clockSkewConcerns())
                         .as("its clock is known")
@@ -224,10 +225,10 @@ class ClockEstimatorTest {
         advance(state, 1_000_000);
         padding.setAwaitedSeq(1, 8);
         assertThat(padding.tryGrantNullRequest(1)).isTrue();
-        padding.setAwaitedSeq(1, clocks.encodeAwaitedField(0));
+        long reading = clocks.nextAwaitedField(0).encode();
+        padding.setAwaitedSeq(1, reading);
         assertThat(padding.tryGrantNullRequest(1)).isFalse();
         // The STATUS is also a valid message.
-        world.verified(
-                io.pbft.protocol.NodeId.replica(1), new Status(0, false, 0, 0, true, clocks.encodeAwaitedField(0)));
+        world.verified(io.pbft.protocol.NodeId.replica(1), new Status(0, false, 0, 0, true, reading));
     }
 }
