@@ -5,19 +5,34 @@ import io.pbft.protocol.governance.Charter;
 import io.pbft.protocol.membership.Members;
 import io.pbft.protocol.membership.Plan;
 import io.pbft.protocol.membership.RecoveryPolicy;
+import io.pbft.protocol.message.BatchBody;
+import io.pbft.protocol.message.BatchFetch;
 import io.pbft.protocol.message.Checkpoint;
 import io.pbft.protocol.message.CheckpointCertificate;
 import io.pbft.protocol.message.Decision;
+import io.pbft.protocol.message.Held;
 import io.pbft.protocol.message.Message;
 import io.pbft.protocol.message.NewView;
 import io.pbft.protocol.message.OutcomeVote;
 import io.pbft.protocol.message.Outline;
 import io.pbft.protocol.message.ProposedBatch;
+import io.pbft.protocol.message.RequestNotice;
 import io.pbft.protocol.message.Signed;
 import io.pbft.protocol.message.StableProof;
+import io.pbft.protocol.message.StateFetch;
+import io.pbft.protocol.message.StateNodes;
 import io.pbft.protocol.message.Status;
 import io.pbft.protocol.message.ViewChange;
 import io.pbft.protocol.message.Vote;
+import io.pbft.protocol.message.client.Events;
+import io.pbft.protocol.message.client.FollowRequest;
+import io.pbft.protocol.message.client.ReadReply;
+import io.pbft.protocol.message.client.ReadRequest;
+import io.pbft.protocol.message.client.Refusal;
+import io.pbft.protocol.message.client.Reply;
+import io.pbft.protocol.message.client.ReplyFetch;
+import io.pbft.protocol.message.client.Request;
+import io.pbft.protocol.message.client.SpreadRequest;
 import io.pbft.protocol.service.JarVersion;
 import io.pbft.protocol.wire.WireWriter;
 import java.nio.charset.StandardCharsets;
@@ -158,36 +173,29 @@ public record Era(
 
     /** Returns the number of the era that {@code message} belongs to, or {@link #ANY} if it is era-independent. */
     public static long of(Message message) {
-        if (message instanceof Signed<?> signed) {
-            return of(signed.statement());
-        } else if (message instanceof ProposedBatch proposed) {
-            return of(proposed.prePrepare().statement());
-        } else if (message instanceof Outline outline) {
-            return of(outline.prePrepare().statement());
-        } else if (message instanceof Decision decision) {
-            return of(decision.certificate().view());
-        } else if (message instanceof Status status) {
-            return of(status.view());
-        } else if (message instanceof StableProof proof
-                && !proof.certificate().proof().isEmpty()) {
-            return of(proof.certificate().proof().get(0).statement());
-        }
-        return ANY;
+        return switch (message) {
+            case Signed<?> signed -> of(signed.statement());
+            case ProposedBatch proposed -> of(proposed.prePrepare().statement());
+            case ReadRequest _, SpreadRequest _, Held _, RequestNotice _, FollowRequest _ -> ANY;
+            case Outline outline -> of(outline.prePrepare().statement());
+            case Status status -> of(status.view());
+            case Decision decision -> of(decision.certificate().view());
+            case StableProof(CheckpointCertificate stable) ->
+                stable.proof().isEmpty() ? ANY : of(stable.proof().getFirst().statement());
+            case Reply _, ReplyFetch _, Refusal _, ReadReply _, Events _ -> ANY;
+            case BatchFetch _, BatchBody _, StateFetch _, StateNodes _, Link _ -> ANY;
+        };
     }
 
     private static long of(Statement statement) {
-        if (statement instanceof Vote vote) {
-            return of(vote.view());
-        } else if (statement instanceof Checkpoint checkpoint) {
-            return checkpoint.era();
-        } else if (statement instanceof OutcomeVote vote) {
-            return vote.era();
-        } else if (statement instanceof ViewChange change) {
-            return of(change.view());
-        } else if (statement instanceof NewView newView) {
-            return of(newView.view());
-        }
-        return ANY;
+        return switch (statement) {
+            case Request _, ReplyRoot _ -> ANY;
+            case Vote vote -> of(vote.view());
+            case OutcomeVote vote -> vote.era();
+            case Checkpoint checkpoint -> checkpoint.era();
+            case ViewChange change -> of(change.view());
+            case NewView newView -> of(newView.view());
+        };
     }
 
     /** Returns {@code view} without its era bits. */

@@ -18,6 +18,7 @@ import io.pbft.protocol.message.BatchFetch;
 import io.pbft.protocol.message.CheckpointCertificate;
 import io.pbft.protocol.message.CommitCertificate;
 import io.pbft.protocol.message.Decision;
+import io.pbft.protocol.message.Held;
 import io.pbft.protocol.message.Message;
 import io.pbft.protocol.message.NewView;
 import io.pbft.protocol.message.OutcomeCertificate;
@@ -35,6 +36,7 @@ import io.pbft.protocol.message.client.Events;
 import io.pbft.protocol.message.client.FollowRequest;
 import io.pbft.protocol.message.client.ReadReply;
 import io.pbft.protocol.message.client.ReadRequest;
+import io.pbft.protocol.message.client.Refusal;
 import io.pbft.protocol.message.client.Reply;
 import io.pbft.protocol.message.client.ReplyFetch;
 import io.pbft.protocol.message.client.Request;
@@ -244,13 +246,11 @@ public final class Verifier {
 
     /** A learner may send only a status, a state fetch or its own request. */
     private static boolean learnerMaySend(int replica, Message message) {
-        return switch (message.type()) {
-            case STATUS, STATE_FETCH -> true;
-            case REQUEST ->
-                ((Signed<?>) message).statement() instanceof Request request
-                        && request.client() == LearnerIds.clientId(replica);
-            default -> false;
-        };
+        return message instanceof Status
+                || message instanceof StateFetch
+                || (message instanceof Signed<?> signed
+                        && signed.statement() instanceof Request request
+                        && request.client() == LearnerIds.clientId(replica));
     }
 
     /** Verifies a standalone checkpoint certificate. Returns empty if it is valid. */
@@ -321,72 +321,68 @@ public final class Verifier {
 
     /** Checks a message. Returns the signing key for a request, and null for other messages. */
     private @Nullable PublicKey checkMessage(NodeId from, Message message) {
-        switch (message.type()) {
-            case REQUEST -> {
-                return checkRequest(from, ((Signed<?>) message).as(Request.class));
-            }
-            case PRE_PREPARE, PREPARE, COMMIT, CHECKPOINT, OUTCOME, VIEW_CHANGE, NEW_VIEW, REPLY_ROOT -> {
+        switch (message) {
+            case Signed<?> signed -> {
+                if (signed.statement() instanceof Request) {
+                    return checkRequest(from, signed.as(Request.class));
+                }
                 // Replicas forward each other's statements, so the sender need not be the signer.
                 checkSender(Kind.REPLICA, from, message);
-                Signed<?> signed = (Signed<?>) message;
                 validator.checkStatement(signed.statement());
                 checkAllSignatures(signed);
             }
-            case SPREAD -> {
+            case Reply reply -> checkReply(from, reply);
+            case ProposedBatch proposed -> checkProposedBatch(from, proposed);
+            case ReadRequest request -> {
                 checkSender(Kind.CLIENT, from, message);
-                return checkRequest(from, ((SpreadRequest) message).request());
+                checkRange("operation", request.operation().size(), Limits.OPERATION_BYTES_MAX);
+                checkRange("era", request.era(), Era.NUMBER_MAX);
             }
-            case PROPOSAL -> checkProposedBatch(from, (ProposedBatch) message);
-            case OUTLINE -> checkOutline(from, (Outline) message);
-            case DECISION -> checkDecision(from, (Decision) message);
-            case BATCH_BODY -> {
-                checkSender(Kind.REPLICA, from, message);
-                Batch batch = ((BatchBody) message).batch();
-                validator.checkBatch(batch);
-                checkRequests(batch);
+            case ReadReply reply -> checkReadReply(from, reply);
+            case SpreadRequest spread -> {
+                checkSender(Kind.CLIENT, from, message);
+                return checkRequest(from, spread.request());
             }
-            case STABLE_PROOF -> {
+            case Held _, Refusal _ -> checkSender(Kind.REPLICA, from, message);
+            case Outline outline -> checkOutline(from, outline);
+            case RequestNotice notice -> checkNotice(from, notice);
+            case FollowRequest request -> {
+                checkSender(Kind.CLIENT, from, message);
+                checkRange("until", request.untilSeq(), Long.MAX_VALUE);
+                checkRange("era", request.era(), Era.NUMBER_MAX);
+            }
+            case Events events -> {
                 checkSender(Kind.REPLICA, from, message);
-                CheckpointCertificate certificate = ((StableProof) message).certificate();
+                checkRange("marks", events.marks().size(), Limits.EVENT_LINKS_MAX);
+            }
+            case Status status -> checkStatus(from, status);
+            case ReplyFetch(long epoch, long number) -> {
+                checkSender(Kind.CLIENT, from, message);
+                checkRange("epoch", epoch, Long.MAX_VALUE);
+                checkRange("number", number, Long.MAX_VALUE);
+            }
+            case Decision decision -> checkDecision(from, decision);
+            case StableProof(CheckpointCertificate certificate) -> {
+                checkSender(Kind.REPLICA, from, message);
                 validator.checkStable(certificate);
                 checkSignatures(certificate.proof());
             }
-            case REPLY -> checkReply(from, (Reply) message);
-            case READ_REPLY -> checkReadReply(from, (ReadReply) message);
-            case READ_REQUEST -> {
-                checkSender(Kind.CLIENT, from, message);
-                checkRange("operation", ((ReadRequest) message).operation().size(), Limits.OPERATION_BYTES_MAX);
-                checkRange("era", ((ReadRequest) message).era(), Era.NUMBER_MAX);
-            }
-            case REPLY_FETCH -> {
-                checkSender(Kind.CLIENT, from, message);
-                ReplyFetch fetch = (ReplyFetch) message;
-                checkRange("epoch", fetch.epoch(), Long.MAX_VALUE);
-                checkRange("number", fetch.number(), Long.MAX_VALUE);
-            }
-            case REFUSAL, HELD -> checkSender(Kind.REPLICA, from, message);
-            case NOTICE -> checkNotice(from, (RequestNotice) message);
-            case STATUS -> checkStatus(from, (Status) message);
-            case BATCH_FETCH -> {
+            case BatchFetch(List<Digest> digests) -> {
                 checkSender(Kind.REPLICA, from, message);
-                checkRange("digests", ((BatchFetch) message).digests().size(), Limits.FETCH_BATCHES_MAX);
+                checkRange("digests", digests.size(), Limits.FETCH_BATCHES_MAX);
             }
-            case STATE_FETCH -> {
+            case BatchBody(Batch batch) -> {
                 checkSender(Kind.REPLICA, from, message);
-                checkRange("seq", ((StateFetch) message).seq(), Long.MAX_VALUE);
-                checkRange("paths", ((StateFetch) message).paths().size(), Limits.STATE_NODES_MAX);
+                validator.checkBatch(batch);
+                checkRequests(batch);
             }
-            case STATE_NODES -> checkStateNodes(from, (StateNodes) message);
-            case LINK -> checkTransitionProof(from, (Link) message);
-            case FOLLOW -> {
-                checkSender(Kind.CLIENT, from, message);
-                checkRange("until", ((FollowRequest) message).untilSeq(), Long.MAX_VALUE);
-                checkRange("era", ((FollowRequest) message).era(), Era.NUMBER_MAX);
-            }
-            case EVENTS -> {
+            case StateFetch(long seq, List<Bytes> paths) -> {
                 checkSender(Kind.REPLICA, from, message);
-                checkRange("marks", ((Events) message).marks().size(), Limits.EVENT_LINKS_MAX);
+                checkRange("seq", seq, Long.MAX_VALUE);
+                checkRange("paths", paths.size(), Limits.STATE_NODES_MAX);
             }
+            case StateNodes nodes -> checkStateNodes(from, nodes);
+            case Link proof -> checkTransitionProof(from, proof);
         }
         return null;
     }

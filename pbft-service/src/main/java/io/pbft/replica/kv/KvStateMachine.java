@@ -31,26 +31,47 @@ public final class KvStateMachine implements StateMachine {
 
     @Override
     public Bytes apply(Operation operation, State state) {
-        KvOperation decoded = KvOperation.view(operation.payloadView());
-        requirePermission(operation, decoded);
-        if (decoded.isRead()) {
-            return read(decoded, state).encode();
-        }
-        return write(decoded, state).encode();
+        KvResult result = switch (permitted(operation, KvOperation.view(operation.payloadView()))) {
+            case KvOperation.Put(Bytes key, Bytes value) -> {
+                putAndEmit(key, value, state);
+                yield new KvResult.Done();
+            }
+            case KvOperation.Get(Bytes key) -> new KvResult.Value(state.get(key));
+            case KvOperation.Delete(Bytes key) -> {
+                boolean existed = state.delete(key);
+                if (existed) {
+                    state.emit(key, KvEvent.body(Optional.empty()));
+                }
+                yield new KvResult.Deleted(existed);
+            }
+            case KvOperation.CompareAndSet(Bytes key, Optional<Bytes> expected, Bytes value) -> {
+                boolean equal = state.get(key).equals(expected);
+                if (equal) {
+                    putAndEmit(key, value, state);
+                }
+                yield new KvResult.Swapped(equal);
+            }
+            case KvOperation.Increment increment -> increment(increment, state);
+            case KvOperation.Scan scan -> scan(scan, state);
+        };
+        return result.encode();
     }
 
     @Override
     public Bytes query(Operation operation, StateView state) {
-        KvOperation decoded = KvOperation.view(operation.payloadView());
-        if (!decoded.isRead()) {
-            throw new IllegalArgumentException(
-                    "this operation changes the state, so it must be ordered: send it as a write");
-        }
-        requirePermission(operation, decoded);
-        return read(decoded, state).encode();
+        KvResult result = switch (KvOperation.view(operation.payloadView())) {
+            case KvOperation.Get get ->
+                new KvResult.Value(state.get(permitted(operation, get).key()));
+            case KvOperation.Scan scan -> scan(permitted(operation, scan), state);
+            case KvOperation.Put _, KvOperation.Delete _, KvOperation.CompareAndSet _, KvOperation.Increment _ ->
+                throw new IllegalArgumentException(
+                        "this operation changes the state, so it must be ordered: send it as a write");
+        };
+        return result.encode();
     }
 
-    private static void requirePermission(Operation operation, KvOperation decoded) {
+    /** Returns {@code decoded} if the client's permissions allow it, and throws otherwise. */
+    private static <O extends KvOperation> O permitted(Operation operation, O decoded) {
         if (operation.rights().readOnly() && !decoded.isRead()) {
             throw new IllegalStateException("client " + operation.client() + " may only read");
         }
@@ -58,35 +79,7 @@ public final class KvStateMachine implements StateMachine {
             throw new IllegalStateException(
                     "client " + operation.client() + " may not use keys that begin like this one");
         }
-    }
-
-    private static KvResult read(KvOperation operation, StateView state) {
-        if (operation instanceof KvOperation.Get get) {
-            return new KvResult.Value(state.get(get.key()));
-        }
-        return scan((KvOperation.Scan) operation, state);
-    }
-
-    private static KvResult write(KvOperation operation, State state) {
-        if (operation instanceof KvOperation.Put put) {
-            putAndEmit(put.key(), put.value(), state);
-            return new KvResult.Done();
-        }
-        if (operation instanceof KvOperation.Delete delete) {
-            boolean existed = state.delete(delete.key());
-            if (existed) {
-                state.emit(delete.key(), KvEvent.body(Optional.empty()));
-            }
-            return new KvResult.Deleted(existed);
-        }
-        if (operation instanceof KvOperation.CompareAndSet cas) {
-            boolean equal = state.get(cas.key()).equals(cas.expected());
-            if (equal) {
-                putAndEmit(cas.key(), cas.value(), state);
-            }
-            return new KvResult.Swapped(equal);
-        }
-        return increment((KvOperation.Increment) operation, state);
+        return decoded;
     }
 
     private static void putAndEmit(Bytes key, Bytes value, State state) {

@@ -171,13 +171,15 @@ public final class Timers implements Layer {
         }
         Timer requested = Timer.SERVICE.operations().decode(operation.payloadView());
         Standing status = TimerTable.status(state, operation.client(), requested.name());
-        if (requested instanceof Timer.Cancel) {
-            new TimerTable(state).remove(operation.client(), requested.name());
-        } else if (requested instanceof Timer.Set set) {
-            if (operation.rights().readOnly()) {
-                throw new IllegalStateException("client " + operation.client() + " may only read");
+        switch (requested) {
+            case Timer.Set set -> {
+                if (operation.rights().readOnly()) {
+                    throw new IllegalStateException("client " + operation.client() + " may only read");
+                }
+                status = new TimerTable(state).set(set, operation);
             }
-            status = new TimerTable(state).set(set, operation);
+            case Timer.Cancel(String name) -> new TimerTable(state).remove(operation.client(), name);
+            case Timer.Ask _ -> {}
         }
         if (!(requested instanceof Timer.Ask)) {
             TimerTable.updateAlarm(state, Bytes.EMPTY);

@@ -278,28 +278,14 @@ public final class Codec {
     // Messages
 
     private static void put(WireWriter out, Message message) {
-        switch (message.type()) {
-            case REQUEST, PRE_PREPARE, PREPARE, COMMIT, CHECKPOINT, OUTCOME, VIEW_CHANGE, NEW_VIEW, REPLY_ROOT ->
-                StatementCodec.putSigned(out, (Signed<?>) message);
-            case PROPOSAL -> {
-                ProposedBatch proposed = (ProposedBatch) message;
+        switch (message) {
+            case Signed<?> signed -> StatementCodec.putSigned(out, signed);
+            case Reply reply -> putReply(out, reply);
+            case ProposedBatch proposed -> {
                 StatementCodec.putSigned(out, proposed.prePrepare());
                 proposed.batch().put(out);
             }
-            case REPLY -> putReply(out, (Reply) message);
-            case REPLY_FETCH -> {
-                ReplyFetch fetch = (ReplyFetch) message;
-                out.i64(fetch.epoch());
-                out.i64(fetch.number());
-            }
-            case REFUSAL -> {
-                Refusal refusal = (Refusal) message;
-                out.i64(refusal.epoch());
-                out.i64(refusal.number());
-                out.raw(refusal.reason().code());
-            }
-            case READ_REQUEST -> {
-                ReadRequest request = (ReadRequest) message;
+            case ReadRequest request -> {
                 out.i64(request.nonce());
                 out.u8((request.upToDate() ? 1 : 0) + (request.era() > 0 ? EraFlag.HAS_ERA : 0));
                 out.bool(request.fullResult());
@@ -308,29 +294,36 @@ public final class Codec {
                 }
                 out.bytes(request.operation());
             }
-            case READ_REPLY -> putReadReply(out, (ReadReply) message);
-            case STATUS -> putStatus(out, (Status) message);
-            case DECISION -> {
-                Decision decision = (Decision) message;
+            case ReadReply reply -> putReadReply(out, reply);
+            case SpreadRequest spread -> StatementCodec.putSigned(out, spread.request());
+            case Held held -> out.digest(held.request());
+            case Outline outline -> putOutline(out, outline);
+            case RequestNotice notice -> notice.put(out);
+            case FollowRequest request -> EventsCodec.put(out, request);
+            case Events events -> EventsCodec.put(out, events);
+            case Status status -> putStatus(out, status);
+            case ReplyFetch(long epoch, long number) -> {
+                out.i64(epoch);
+                out.i64(number);
+            }
+            case Refusal(long epoch, long number, Refusal.Reason reason) -> {
+                out.i64(epoch);
+                out.i64(number);
+                out.raw(reason.code());
+            }
+            case Decision decision -> {
                 StatementCodec.putCommitCertificate(out, decision.certificate());
                 decision.batch().put(out);
             }
-            case STABLE_PROOF -> StatementCodec.putCheckpointCertificate(out, ((StableProof) message).certificate());
-            case BATCH_FETCH -> out.list(((BatchFetch) message).digests(), out::digest);
-            case BATCH_BODY -> ((BatchBody) message).batch().put(out);
-            case STATE_FETCH -> putStateFetch(out, (StateFetch) message);
-            case STATE_NODES -> putStateNodes(out, (StateNodes) message);
-            case LINK -> {
-                Link proof = (Link) message;
+            case StableProof proof -> StatementCodec.putCheckpointCertificate(out, proof.certificate());
+            case BatchFetch fetch -> out.list(fetch.digests(), out::digest);
+            case BatchBody body -> body.batch().put(out);
+            case StateFetch fetch -> putStateFetch(out, fetch);
+            case StateNodes nodes -> putStateNodes(out, nodes);
+            case Link proof -> {
                 proof.plan().put(out);
                 StatementCodec.putCheckpointCertificate(out, proof.border());
             }
-            case SPREAD -> StatementCodec.putSigned(out, ((SpreadRequest) message).request());
-            case HELD -> out.digest(((Held) message).request());
-            case OUTLINE -> putOutline(out, (Outline) message);
-            case NOTICE -> ((RequestNotice) message).put(out);
-            case FOLLOW -> EventsCodec.put(out, (FollowRequest) message);
-            case EVENTS -> EventsCodec.put(out, (Events) message);
         }
     }
 

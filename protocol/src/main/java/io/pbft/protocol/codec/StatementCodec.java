@@ -43,34 +43,14 @@ final class StatementCodec {
     private StatementCodec() {}
 
     static void put(WireWriter out, Statement statement) {
-        switch (statement.type()) {
-            case REQUEST -> ((Request) statement).put(out);
-            case PRE_PREPARE, PREPARE, COMMIT -> putVote(out, (Vote) statement);
-            case CHECKPOINT -> putCheckpoint(out, (Checkpoint) statement);
-            case OUTCOME -> putOutcomeVote(out, (OutcomeVote) statement);
-            case VIEW_CHANGE -> putViewChange(out, (ViewChange) statement);
-            case NEW_VIEW -> putNewView(out, (NewView) statement);
-            case REPLY_ROOT -> putReplyRoot(out, (ReplyRoot) statement);
-            case PROPOSAL,
-                    REPLY,
-                    REPLY_FETCH,
-                    REFUSAL,
-                    READ_REQUEST,
-                    READ_REPLY,
-                    STATUS,
-                    DECISION,
-                    STABLE_PROOF,
-                    BATCH_FETCH,
-                    BATCH_BODY,
-                    SPREAD,
-                    HELD,
-                    OUTLINE,
-                    NOTICE,
-                    STATE_FETCH,
-                    STATE_NODES,
-                    LINK,
-                    FOLLOW,
-                    EVENTS -> throw new IllegalArgumentException(statement.type() + " is no statement");
+        switch (statement) {
+            case Request request -> request.put(out);
+            case Vote vote -> putVote(out, vote);
+            case ReplyRoot root -> putReplyRoot(out, root);
+            case OutcomeVote vote -> putOutcomeVote(out, vote);
+            case Checkpoint checkpoint -> putCheckpoint(out, checkpoint);
+            case ViewChange change -> putViewChange(out, change);
+            case NewView newView -> putNewView(out, newView);
         }
     }
 

@@ -107,46 +107,49 @@ public sealed interface KvOperation {
 
     /** Returns a prefix of all keys that the operation reads or writes. */
     default Bytes covers() {
-        if (this instanceof Put put) {
-            return put.key();
-        } else if (this instanceof Get get) {
-            return get.key();
-        } else if (this instanceof Delete delete) {
-            return delete.key();
-        } else if (this instanceof CompareAndSet cas) {
-            return cas.key();
-        } else if (this instanceof Increment increment) {
-            return increment.key();
-        }
-        return ((Scan) this).prefix();
+        return switch (this) {
+            case Put put -> put.key();
+            case Get get -> get.key();
+            case Delete delete -> delete.key();
+            case CompareAndSet cas -> cas.key();
+            case Increment increment -> increment.key();
+            case Scan scan -> scan.prefix();
+        };
     }
 
     default Bytes encode() {
         WireWriter out = new WireWriter();
-        if (this instanceof Put put) {
-            out.u8(1);
-            out.bytes(put.key());
-            out.bytes(put.value());
-        } else if (this instanceof Get get) {
-            out.u8(2);
-            out.bytes(get.key());
-        } else if (this instanceof Delete delete) {
-            out.u8(3);
-            out.bytes(delete.key());
-        } else if (this instanceof CompareAndSet cas) {
-            out.u8(4);
-            out.bytes(cas.key());
-            KvWire.putOptional(out, cas.expected());
-            out.bytes(cas.value());
-        } else if (this instanceof Increment increment) {
-            out.u8(5);
-            out.bytes(increment.key());
-            out.i64(increment.by());
-        } else if (this instanceof Scan scan) {
-            out.u8(6);
-            out.bytes(scan.prefix());
-            KvWire.putOptional(out, scan.after());
-            out.u32(scan.limit());
+        switch (this) {
+            case Put put -> {
+                out.u8(1);
+                out.bytes(put.key());
+                out.bytes(put.value());
+            }
+            case Get get -> {
+                out.u8(2);
+                out.bytes(get.key());
+            }
+            case Delete delete -> {
+                out.u8(3);
+                out.bytes(delete.key());
+            }
+            case CompareAndSet cas -> {
+                out.u8(4);
+                out.bytes(cas.key());
+                KvWire.putOptional(out, cas.expected());
+                out.bytes(cas.value());
+            }
+            case Increment increment -> {
+                out.u8(5);
+                out.bytes(increment.key());
+                out.i64(increment.by());
+            }
+            case Scan scan -> {
+                out.u8(6);
+                out.bytes(scan.prefix());
+                KvWire.putOptional(out, scan.after());
+                out.u32(scan.limit());
+            }
         }
         return out.toBytes();
     }

@@ -53,27 +53,32 @@ public sealed interface KvResult {
 
     default Bytes encode() {
         WireWriter out = new WireWriter();
-        if (this instanceof Done) {
-            out.u8(1);
-        } else if (this instanceof Value value) {
-            out.u8(2);
-            KvWire.putOptional(out, value.value());
-        } else if (this instanceof Deleted deleted) {
-            out.u8(3);
-            out.bool(deleted.existed());
-        } else if (this instanceof Swapped swapped) {
-            out.u8(4);
-            out.bool(swapped.done());
-        } else if (this instanceof Incremented number) {
-            out.u8(5);
-            out.i64(number.value());
-        } else if (this instanceof Entries entries) {
-            out.u8(6);
-            out.bool(entries.more());
-            out.list(entries.entries(), entry -> {
-                out.bytes(entry.key());
-                out.bytes(entry.value());
-            });
+        switch (this) {
+            case Done _ -> out.u8(1);
+            case Value(Optional<Bytes> value) -> {
+                out.u8(2);
+                KvWire.putOptional(out, value);
+            }
+            case Deleted(boolean existed) -> {
+                out.u8(3);
+                out.bool(existed);
+            }
+            case Swapped(boolean done) -> {
+                out.u8(4);
+                out.bool(done);
+            }
+            case Incremented(long value) -> {
+                out.u8(5);
+                out.i64(value);
+            }
+            case Entries(List<Entry> entries, boolean more) -> {
+                out.u8(6);
+                out.bool(more);
+                out.list(entries, entry -> {
+                    out.bytes(entry.key());
+                    out.bytes(entry.value());
+                });
+            }
         }
         return out.toBytes();
     }

@@ -4,15 +4,18 @@ import io.pbft.crypto.Bytes;
 import io.pbft.protocol.Limits;
 import io.pbft.protocol.MalformedMessage.Reason;
 import io.pbft.protocol.NodeId;
+import io.pbft.protocol.ReplyRoot;
 import io.pbft.protocol.Statement;
 import io.pbft.protocol.Verifier;
 import io.pbft.protocol.codec.Codec;
 import io.pbft.protocol.message.Checkpoint;
 import io.pbft.protocol.message.Message;
 import io.pbft.protocol.message.NewView;
+import io.pbft.protocol.message.OutcomeVote;
 import io.pbft.protocol.message.Signed;
 import io.pbft.protocol.message.ViewChange;
 import io.pbft.protocol.message.Vote;
+import io.pbft.protocol.message.client.Request;
 import io.pbft.protocol.wire.WireReader;
 import io.pbft.protocol.wire.WireWriter;
 
@@ -48,35 +51,14 @@ public record Equivocation(Signed<?> first, Signed<?> second) {
         if (a.type() != b.type() || !a.signer().equals(b.signer())) {
             return false;
         }
-        return switch (a.type()) {
-            case PRE_PREPARE, PREPARE, COMMIT -> conflicts((Vote) a, (Vote) b);
-            case CHECKPOINT -> conflicts((Checkpoint) a, (Checkpoint) b);
-            case VIEW_CHANGE -> ((ViewChange) a).view() == ((ViewChange) b).view() && !a.equals(b);
-            case NEW_VIEW -> ((NewView) a).view() == ((NewView) b).view() && !a.equals(b);
+        return switch (a) {
+            case Vote vote -> b instanceof Vote other && conflicts(vote, other);
+            case Checkpoint checkpoint -> b instanceof Checkpoint other && conflicts(checkpoint, other);
+            case ViewChange change -> b instanceof ViewChange other && change.view() == other.view() && !a.equals(b);
+            case NewView newView -> b instanceof NewView other && newView.view() == other.view() && !a.equals(b);
             // A correct replica votes for a second chain after it has fetched a state.
-            case OUTCOME -> false;
-            case REQUEST,
-                    REPLY_ROOT,
-                    PROPOSAL,
-                    REPLY,
-                    REPLY_FETCH,
-                    REFUSAL,
-                    READ_REQUEST,
-                    READ_REPLY,
-                    STATUS,
-                    DECISION,
-                    STABLE_PROOF,
-                    BATCH_FETCH,
-                    BATCH_BODY,
-                    SPREAD,
-                    HELD,
-                    OUTLINE,
-                    NOTICE,
-                    STATE_FETCH,
-                    STATE_NODES,
-                    LINK,
-                    FOLLOW,
-                    EVENTS -> false;
+            case OutcomeVote _ -> false;
+            case Request _, ReplyRoot _ -> false;
         };
     }
 

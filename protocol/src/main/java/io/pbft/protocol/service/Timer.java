@@ -92,14 +92,16 @@ public sealed interface Timer {
     private static Bytes encode(Timer timer) {
         WireWriter out = new WireWriter();
         out.raw(MARK);
+        int code = switch (timer) {
+            case Set _ -> 0;
+            case Cancel _ -> 1;
+            case Ask _ -> 2;
+        };
+        out.u8(code);
+        out.bytes(Bytes.utf8(timer.name()));
         if (timer instanceof Set set) {
-            out.u8(0);
-            out.bytes(Bytes.utf8(set.name()));
             out.i64(set.after().toMillis());
             out.bytes(set.operation());
-        } else {
-            out.u8(timer instanceof Cancel ? 1 : 2);
-            out.bytes(Bytes.utf8(timer.name()));
         }
         return out.toBytes();
     }

@@ -88,36 +88,16 @@ public final class StatementValidator {
     }
 
     public void checkStatement(Statement statement) {
-        switch (statement.type()) {
-            case REQUEST -> checkRequest((Request) statement);
-            case PRE_PREPARE -> checkPrePrepare((PrePrepare) statement);
-            case PREPARE -> checkPrepare((Prepare) statement);
-            case COMMIT -> checkVote((Vote) statement);
-            case CHECKPOINT -> checkCheckpoint((Checkpoint) statement);
-            case OUTCOME -> checkEra(statement, ((OutcomeVote) statement).era());
-            case VIEW_CHANGE -> checkViewChange((ViewChange) statement);
-            case NEW_VIEW -> checkNewView((NewView) statement);
-            case REPLY_ROOT -> checkReplyRoot((ReplyRoot) statement);
-            case PROPOSAL,
-                    REPLY,
-                    REPLY_FETCH,
-                    REFUSAL,
-                    READ_REQUEST,
-                    READ_REPLY,
-                    STATUS,
-                    DECISION,
-                    STABLE_PROOF,
-                    BATCH_FETCH,
-                    BATCH_BODY,
-                    SPREAD,
-                    HELD,
-                    OUTLINE,
-                    NOTICE,
-                    STATE_FETCH,
-                    STATE_NODES,
-                    LINK,
-                    FOLLOW,
-                    EVENTS -> throw new IllegalStateException(statement.type() + " is no statement");
+        switch (statement) {
+            case Request request -> checkRequest(request);
+            case Prepare prepare -> checkPrepare(prepare);
+            case Commit commit -> checkVote(commit);
+            case PrePrepare prePrepare -> checkPrePrepare(prePrepare);
+            case ReplyRoot root -> checkReplyRoot(root);
+            case OutcomeVote vote -> checkEra(vote, vote.era());
+            case Checkpoint checkpoint -> checkCheckpoint(checkpoint);
+            case ViewChange change -> checkViewChange(change);
+            case NewView newView -> checkNewView(newView);
         }
         // Check the signer last, because a statement from a different era may legitimately come from a non-member.
         if (!isKnownNode(statement.signer())) {
