@@ -252,17 +252,19 @@ public final class StateSnapshot implements AutoCloseable {
         }
 
         private void expandNode(Bytes path, TreeNode node) {
-            if (node instanceof Leaf entries) {
-                for (int i = 0; i < entries.entries().size(); i++) {
-                    leafEntries.add(loadEntry(path, entries, i));
+            switch (node) {
+                case Leaf leaf -> {
+                    for (int i = 0; i < leaf.entries().size(); i++) {
+                        leafEntries.add(loadEntry(path, leaf, i));
+                    }
                 }
-                return;
-            }
-            Inner inner = (Inner) node;
-            for (int i = StateTree.FANOUT - 1; i >= 0; i--) {
-                Child child = inner.child(i);
-                if (child != null) {
-                    unvisitedSubtrees.push(new Subtree(StateTree.childPath(path, i), child));
+                case Inner inner -> {
+                    for (int i = StateTree.FANOUT - 1; i >= 0; i--) {
+                        Child child = inner.child(i);
+                        if (child != null) {
+                            unvisitedSubtrees.push(new Subtree(StateTree.childPath(path, i), child));
+                        }
+                    }
                 }
             }
         }

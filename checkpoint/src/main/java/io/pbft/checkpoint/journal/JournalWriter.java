@@ -223,17 +223,15 @@ final class JournalWriter {
         boolean open = true;
         @Nullable QueueItem item = thread == null ? queue.poll() : Threads.callUninterruptibly(queue::take);
         while (item != null) {
-            if (item instanceof Append append) {
-                segmentWriter.addToGroup(append.entries().get());
-                completions.add(append.onDurable());
-            } else if (item instanceof AppendWithoutSync reserved) {
-                segmentWriter.addToGroup(reserved.entries());
-            } else if (item instanceof Truncate truncate) {
-                segmentWriter.truncate(truncate.seq());
-            } else if (item instanceof RollSegment) {
-                segmentWriter.requestNewSegment();
-            } else {
-                open = false;
+            switch (item) {
+                case Append append -> {
+                    segmentWriter.addToGroup(append.entries().get());
+                    completions.add(append.onDurable());
+                }
+                case AppendWithoutSync(List<JournalEntry> entries) -> segmentWriter.addToGroup(entries);
+                case Truncate(long seq) -> segmentWriter.truncate(seq);
+                case RollSegment _ -> segmentWriter.requestNewSegment();
+                case Close _ -> open = false;
             }
             item = open && !segmentWriter.isGroupFull() ? queue.poll() : null;
         }

@@ -140,15 +140,15 @@ public final class Format1Check implements LmdbFileCheck.RecordCheck {
             if (!node.digest().equals(digest)) {
                 throw new LmdbFileCheck.CorruptionException("node " + path + " of the state tree: its digest is wrong");
             }
-            if (node instanceof Leaf leaf) {
-                entriesInTree += leaf.entries().size();
-                return;
-            }
-            Inner parent = (Inner) node;
-            for (int i = 0; i < StateTree.FANOUT; i++) {
-                Child child = parent.child(i);
-                if (child != null) {
-                    expectedDigests.put(StateTree.childPath(path, i), child.digest());
+            switch (node) {
+                case Leaf leaf -> entriesInTree += leaf.entries().size();
+                case Inner parent -> {
+                    for (int i = 0; i < StateTree.FANOUT; i++) {
+                        Child child = parent.child(i);
+                        if (child != null) {
+                            expectedDigests.put(StateTree.childPath(path, i), child.digest());
+                        }
+                    }
                 }
             }
         } catch (MalformedNode e) {

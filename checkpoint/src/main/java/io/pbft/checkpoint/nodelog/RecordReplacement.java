@@ -103,21 +103,23 @@ public final class RecordReplacement {
     /** Describes the target of each link of a node, in the form in which it is reported if it cannot be found. */
     private static List<CorruptRecord> linkTargets(TreeNode node, Bytes path) {
         List<CorruptRecord> targets = new ArrayList<>();
-        if (node instanceof TreeNode.Inner inner) {
-            for (int step = 0; step < StateTree.FANOUT; step++) {
-                TreeNode.Child child = inner.child(step);
-                if (child != null) {
-                    targets.add(new CorruptRecord(StateTree.childPath(path, step), child.digest(), null));
+        switch (node) {
+            case TreeNode.Inner inner -> {
+                for (int step = 0; step < StateTree.FANOUT; step++) {
+                    TreeNode.Child child = inner.child(step);
+                    if (child != null) {
+                        targets.add(new CorruptRecord(StateTree.childPath(path, step), child.digest(), null));
+                    }
                 }
             }
-            return targets;
-        }
-        List<TreeNode.LeafEntry> entries = ((TreeNode.Leaf) node).entries();
-        for (int i = 0; i < entries.size(); i++) {
-            Digest digest = entries.get(i).valueDigest();
-            if (digest != null) {
-                targets.add(new CorruptRecord(
-                        StateTree.valuePath(path, i), digest, entries.get(i).key()));
+            case TreeNode.Leaf leaf -> {
+                for (int i = 0; i < leaf.entries().size(); i++) {
+                    TreeNode.LeafEntry entry = leaf.entries().get(i);
+                    Digest digest = entry.valueDigest();
+                    if (digest != null) {
+                        targets.add(new CorruptRecord(StateTree.valuePath(path, i), digest, entry.key()));
+                    }
+                }
             }
         }
         return targets;

@@ -50,12 +50,10 @@ public final class TreeImport {
         if (content == null) {
             throw new SourceIncomplete("node " + path);
         }
-        TreeNode node = TreeInstall.decodeValidated(content);
-        NodeRef copy = log.append(
-                node instanceof TreeNode.Inner inner
-                        ? copyInner(path, inner, existing)
-                        : copyLeaf(path, (TreeNode.Leaf) node),
-                null);
+        NodeRef copy = switch (TreeInstall.decodeValidated(content)) {
+            case TreeNode.Inner inner -> log.append(copyInner(path, inner, existing), null);
+            case TreeNode.Leaf leaf -> log.append(copyLeaf(path, leaf), null);
+        };
         if (!copy.digest().equals(digest)) {
             throw new IllegalStateException("node " + path + " changed its digest when it was stored");
         }

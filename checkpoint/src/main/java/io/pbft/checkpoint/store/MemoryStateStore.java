@@ -402,16 +402,21 @@ public final class MemoryStateStore implements StateStore {
 
         /** Builds the certified subtree at {@code path} from staged nodes and unchanged local nodes. */
         private TreeNode assembleSubtree(Bytes path) {
-            TreeNode node = TreeInstall.decodeValidated(requireStaged(disk.stagedNodes.get(path), path));
-            if (node instanceof Leaf leaf) {
-                List<LeafEntry> entries = new ArrayList<>();
-                for (int i = 0; i < leaf.entries().size(); i++) {
-                    entries.add(resolveLargeValue(path, i, leaf.entries().get(i)));
+            return switch (TreeInstall.decodeValidated(requireStaged(disk.stagedNodes.get(path), path))) {
+                case Leaf leaf -> {
+                    List<LeafEntry> entries = new ArrayList<>();
+                    for (int i = 0; i < leaf.entries().size(); i++) {
+                        entries.add(resolveLargeValue(path, i, leaf.entries().get(i)));
+                    }
+                    yield new Leaf(entries);
                 }
-                return new Leaf(entries);
-            }
+                case Inner inner -> assembleInner(path, inner);
+            };
+        }
+
+        private Inner assembleInner(Bytes path, Inner staged) {
             Inner local = localNode(path) instanceof Inner inner ? inner : null;
-            @Nullable Child[] children = ((Inner) node).copyOfChildren();
+            @Nullable Child[] children = staged.copyOfChildren();
             for (int i = 0; i < StateTree.FANOUT; i++) {
                 Child child = children[i];
                 if (child != null) {

@@ -162,11 +162,13 @@ public final class StateTree {
 
     /** Stores the new nodes below {@code path}. The caller stores the returned node. */
     private TreeNode update(TreeNode node, Bytes path, List<Change> changes) {
-        if (node instanceof Leaf leaf) {
-            List<LeafEntry> merged = mergeChanges(leaf.entries(), changes);
-            return merged == leaf.entries() ? leaf : buildSubtree(merged, path);
-        }
-        return updateInner((Inner) node, path, changes);
+        return switch (node) {
+            case Inner inner -> updateInner(inner, path, changes);
+            case Leaf leaf -> {
+                List<LeafEntry> merged = mergeChanges(leaf.entries(), changes);
+                yield merged == leaf.entries() ? leaf : buildSubtree(merged, path);
+            }
+        };
     }
 
     private TreeNode updateInner(Inner node, Bytes path, List<Change> changes) {
@@ -298,16 +300,16 @@ public final class StateTree {
     }
 
     private void forEach(TreeNode node, Bytes path, java.util.function.Consumer<LeafEntry> each) {
-        if (node instanceof Leaf leaf) {
-            leaf.entries().forEach(each);
-            return;
-        }
-        Inner inner = (Inner) node;
-        for (int i = 0; i < FANOUT; i++) {
-            Child child = inner.child(i);
-            if (child != null) {
-                Bytes below = childPath(path, i);
-                forEach(nodeStore.load(below, child), below, each);
+        switch (node) {
+            case Leaf leaf -> leaf.entries().forEach(each);
+            case Inner inner -> {
+                for (int i = 0; i < FANOUT; i++) {
+                    Child child = inner.child(i);
+                    if (child != null) {
+                        Bytes below = childPath(path, i);
+                        forEach(nodeStore.load(below, child), below, each);
+                    }
+                }
             }
         }
     }

@@ -451,13 +451,14 @@ public final class TreeInstall implements StateInstall {
         entriesMissing -= expected.entryCount();
         int before = unexaminedNodes.size();
         int entryCount = 0;
-        if (node instanceof Leaf leaf) {
-            entryCount = leaf.entries().size();
-            for (int i = 0; i < entryCount; i++) {
-                expectValue(path, i, leaf.entries().get(i));
+        switch (node) {
+            case Leaf leaf -> {
+                entryCount = leaf.entries().size();
+                for (int i = 0; i < entryCount; i++) {
+                    expectValue(path, i, leaf.entries().get(i));
+                }
             }
-        } else {
-            expectChildren(path, (Inner) node);
+            case Inner inner -> expectChildren(path, inner);
         }
         int waiting = unexaminedNodes.size() - before;
         incompleteNodes.put(path, new IncompleteNode(expected.digest(), node instanceof Inner, waiting));
