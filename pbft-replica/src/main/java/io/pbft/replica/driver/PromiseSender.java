@@ -42,15 +42,18 @@ final class PromiseSender {
     }
 
     void journalAndSend(Promise promise) {
-        if (promise instanceof Promise.SendCommit commit) {
-            dependencies.listener().onStageEntered(commit.commit().seq(), Stage.JOURNAL);
-            journalVote(promise, commit.commit());
-        } else if (promise instanceof Promise.SendPrePrepare propose) {
-            journalVote(promise, propose.prePrepare());
-        } else if (promise instanceof Promise.SendPrepare agree) {
-            journalVote(promise, agree.prepare());
-        } else {
-            sendWhenDurable(new PendingPromise(promise, Optional.empty()));
+        switch (promise) {
+            case Promise.SendCommit commit -> {
+                dependencies.listener().onStageEntered(commit.commit().seq(), Stage.JOURNAL);
+                journalVote(promise, commit.commit());
+            }
+            case Promise.SendPrePrepare propose -> journalVote(promise, propose.prePrepare());
+            case Promise.SendPrepare agree -> journalVote(promise, agree.prepare());
+            case Promise.SendOutcome _,
+                    Promise.SendCheckpoint _,
+                    Promise.SendViewChange _,
+                    Promise.SendNewView _,
+                    Promise.EnterView _ -> sendWhenDurable(new PendingPromise(promise, Optional.empty()));
         }
     }
 

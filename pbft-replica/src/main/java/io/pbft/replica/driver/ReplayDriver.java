@@ -192,26 +192,30 @@ public final class ReplayDriver {
     private Optional<LedgerEntry> applyEffects() {
         Optional<LedgerEntry> entry = Optional.empty();
         for (Effect effect : effects.drain()) {
-            if (effect instanceof Effect.Execute call) {
-                BatchRunner.Finished finished = new BatchRunner(operationRunner, store, settings).run(call);
-                finished.outcome().ifPresent(state.outcomes::append);
-                state.outcomes.confirmUpTo(call.seq());
-                state.outcomes.discardUpTo(call.seq());
-                Input.Executed executed = finished.executed();
-                if (tracksDetails) {
-                    executed.timers().forEach(this::collectDetails);
+            switch (effect) {
+                case Effect.Execute call -> {
+                    BatchRunner.Finished finished = new BatchRunner(operationRunner, store, settings).run(call);
+                    finished.outcome().ifPresent(state.outcomes::append);
+                    state.outcomes.confirmUpTo(call.seq());
+                    state.outcomes.discardUpTo(call.seq());
+                    Input.Executed executed = finished.executed();
+                    if (tracksDetails) {
+                        executed.timers().forEach(this::collectDetails);
+                    }
+                    execution.onExecuted(executed, effects);
+                    Optional<LedgerEntry> ofBatch = applyEffects();
+                    entry = ofBatch.isPresent() ? ofBatch : entry;
                 }
-                execution.onExecuted(executed, effects);
-                Optional<LedgerEntry> ofBatch = applyEffects();
-                entry = ofBatch.isPresent() ? ofBatch : entry;
-            } else if (effect instanceof Effect.SuspendService suspend) {
-                operationRunner.suspend(suspend.service());
-            } else if (effect instanceof Effect.AppendLedger append) {
-                entry = Optional.of(append.entry());
-            } else if (tracksDetails && effect instanceof Effect.SendReplies replies) {
-                collectDetails(replies.replies());
-            } else if (effect instanceof Effect.TakeSnapshot snapshot) {
-                takeCheckpoint(snapshot.seq(), snapshot.systemChanges());
+                case Effect.SuspendService(String service) -> operationRunner.suspend(service);
+                case Effect.AppendLedger append -> entry = Optional.of(append.entry());
+                case Effect.SendReplies replies when tracksDetails -> collectDetails(replies.replies());
+                case Effect.TakeSnapshot snapshot -> takeCheckpoint(snapshot.seq(), snapshot.systemChanges());
+                // A replay has no peers, clients, journal or listener.
+                case Effect.Send _, Effect.Broadcast _, Effect.SendReplies _, Effect.SubmitRequest _ -> {}
+                case Effect.RunQuery _, Effect.VerifyProposedBatch _, Effect.PublishClientKeys _ -> {}
+                case Effect.JournalAndSend _, Effect.JournalConfirmation _, Effect.PersistStableProof _ -> {}
+                case Effect.TruncateJournal _, Effect.StoreEvidence _, Effect.ReportClientConflict _ -> {}
+                case Effect.ReportEvent _, Effect.InstallState _, Effect.InstallKeptState _, Effect.EnterNextEra _ -> {}
             }
         }
         return entry;

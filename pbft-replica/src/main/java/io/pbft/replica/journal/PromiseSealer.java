@@ -47,46 +47,27 @@ public final class PromiseSealer {
 
     /** Signs {@code promise} and creates the journal entries for it and its evidence. */
     public SealedPromise seal(Promise promise) {
-        if (promise instanceof Promise.SendPrePrepare p) {
-            Verified<ProposedBatch> proposed = sealer.propose(p.prePrepare(), p.batch());
-            return new SealedPromise(Optional.of(proposed), List.of(prePrepareEntry(proposed.message())));
-        }
-        if (promise instanceof Promise.SendPrepare p) {
-            return sealStatement(
-                    p.prepare(),
-                    Kind.PREPARE,
-                    p.prepare().seq(),
-                    p.prepare().view(),
-                    prePrepareEntry(p.proposedBatch()));
-        }
-        if (promise instanceof Promise.SendCommit p) {
-            JournalEntry evidence = new JournalEntry(
-                    Kind.PREPARED,
-                    p.certificate().seq(),
-                    p.certificate().view(),
-                    Bytes.wrap(Codec.encode(p.certificate())));
-            JournalEntry[] all = p.proposedBatch()
-                    .map(proposed -> new JournalEntry[] {prePrepareEntry(proposed), evidence})
-                    .orElse(new JournalEntry[] {evidence});
-            return sealStatement(
-                    p.commit(), Kind.COMMIT, p.commit().seq(), p.commit().view(), all);
-        }
-        if (promise instanceof Promise.SendCheckpoint p) {
-            return sealStatement(p.checkpoint(), Kind.CHECKPOINT, p.checkpoint().seq(), 0);
-        }
-        if (promise instanceof Promise.SendOutcome p) {
-            return new SealedPromise(Optional.of(sealer.seal(p.vote())), List.of());
-        }
-        if (promise instanceof Promise.SendViewChange p) {
-            return sealStatement(p.viewChange(), Kind.VIEW_CHANGE, 0, 0);
-        }
-        if (promise instanceof Promise.SendNewView p) {
-            return sealNewView(p);
-        }
-        if (promise instanceof Promise.EnterView p) {
-            return new SealedPromise(Optional.empty(), List.of(newViewEntry(p.newView())));
-        }
-        throw new IllegalStateException("unknown promise type: " + promise);
+        return switch (promise) {
+            case Promise.SendPrePrepare p -> {
+                Verified<ProposedBatch> proposed = sealer.propose(p.prePrepare(), p.batch());
+                yield new SealedPromise(Optional.of(proposed), List.of(prePrepareEntry(proposed.message())));
+            }
+            case Promise.SendPrepare(var prepare, var proposed) ->
+                sealStatement(prepare, Kind.PREPARE, prepare.seq(), prepare.view(), prePrepareEntry(proposed));
+            case Promise.SendCommit(var commit, var prepared, var proposedBatch) -> {
+                JournalEntry evidence = new JournalEntry(
+                        Kind.PREPARED, prepared.seq(), prepared.view(), Bytes.wrap(Codec.encode(prepared)));
+                JournalEntry[] all = proposedBatch
+                        .map(proposed -> new JournalEntry[] {prePrepareEntry(proposed), evidence})
+                        .orElse(new JournalEntry[] {evidence});
+                yield sealStatement(commit, Kind.COMMIT, commit.seq(), commit.view(), all);
+            }
+            case Promise.SendCheckpoint(var vote) -> sealStatement(vote, Kind.CHECKPOINT, vote.seq(), 0);
+            case Promise.SendOutcome(var vote) -> new SealedPromise(Optional.of(sealer.seal(vote)), List.of());
+            case Promise.SendViewChange(var viewChange) -> sealStatement(viewChange, Kind.VIEW_CHANGE, 0, 0);
+            case Promise.SendNewView p -> sealNewView(p);
+            case Promise.EnterView(var newView) -> new SealedPromise(Optional.empty(), List.of(newViewEntry(newView)));
+        };
     }
 
     /** Returns the journal entry for the certificate of a stable checkpoint. */

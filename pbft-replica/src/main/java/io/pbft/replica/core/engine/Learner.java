@@ -97,18 +97,23 @@ public final class Learner implements Core {
 
     @Override
     public void step(Input input, Effects out) {
-        if (input instanceof Input.Tick) {
-            onTick(out);
-        } else if (input instanceof Input.Received received) {
-            onReceived(received.message().from().index(), received.message().message(), out);
-        } else if (input instanceof Input.StateInstalled installed) {
-            onInstalled(installed, out);
-        } else if (input instanceof Input.DecisionsWanted wanted) {
-            mayReplay = true;
-            Status request = new Status(config.era().firstView(), false, wanted.afterSeq(), latestStable.seq(), false);
-            out.add(new Effect.Send(NodeId.replica(wanted.peer()), request));
-        } else if (input instanceof Input.TransferFinishing) {
-            onTransferFinishing(out);
+        switch (input) {
+            case Input.Tick _ -> onTick(out);
+            case Input.Received(var verified) -> onReceived(verified.from().index(), verified.message(), out);
+            case Input.StateInstalled installed -> onInstalled(installed, out);
+            case Input.DecisionsWanted(int peer, long afterSeq) -> {
+                mayReplay = true;
+                Status request = new Status(config.era().firstView(), false, afterSeq, latestStable.seq(), false);
+                out.add(new Effect.Send(NodeId.replica(peer), request));
+            }
+            case Input.TransferFinishing _ -> onTransferFinishing(out);
+            // A learner neither executes batches nor takes checkpoints.
+            case Input.Executed _, Input.WorkMeasured _, Input.LongExecution _, Input.SnapshotTaken _ -> {}
+            case Input.OutcomeChained _, Input.OutcomeDiffered _, Input.UnconfirmedState _ -> {}
+            case Input.ConfirmationDurable _, Input.CheckpointAwaited _ -> {}
+            // It never becomes the primary, and does not monitor its peers.
+            case Input.WallTime _, Input.Burst _, Input.ShutdownRequested _ -> {}
+            case Input.ConnectionChanged _, Input.PeerHeard _, Input.PeerNotConnected _ -> {}
         }
     }
 

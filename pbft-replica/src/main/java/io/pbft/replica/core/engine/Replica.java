@@ -4,6 +4,7 @@ import io.pbft.protocol.Administrators;
 import io.pbft.protocol.Era;
 import io.pbft.protocol.Link;
 import io.pbft.protocol.MessageType;
+import io.pbft.protocol.ReplyRoot;
 import io.pbft.protocol.Rights;
 import io.pbft.protocol.Verified;
 import io.pbft.protocol.governance.LedgerBudget;
@@ -26,11 +27,16 @@ import io.pbft.protocol.message.ProposedBatch;
 import io.pbft.protocol.message.RequestNotice;
 import io.pbft.protocol.message.Signed;
 import io.pbft.protocol.message.StableProof;
+import io.pbft.protocol.message.StateFetch;
+import io.pbft.protocol.message.StateNodes;
 import io.pbft.protocol.message.Status;
 import io.pbft.protocol.message.ViewChange;
+import io.pbft.protocol.message.client.Events;
 import io.pbft.protocol.message.client.FollowRequest;
+import io.pbft.protocol.message.client.ReadReply;
 import io.pbft.protocol.message.client.ReadRequest;
 import io.pbft.protocol.message.client.Refusal;
+import io.pbft.protocol.message.client.Reply;
 import io.pbft.protocol.message.client.ReplyFetch;
 import io.pbft.protocol.message.client.Request;
 import io.pbft.protocol.message.client.SpreadRequest;
@@ -327,50 +333,51 @@ public final class Replica implements Core {
             state.countIgnored(IgnoreReason.REPAIR_PENDING);
             return;
         }
-        switch (type) {
-            case REQUEST -> onRequest(message, out);
-            case PROPOSAL -> {
-                catchUp.onPrePrepare(from, message.message(ProposedBatch.class));
-                agreement.onPrePrepare(message.message(ProposedBatch.class), out);
+        switch (message.message()) {
+            case Signed<?> signed -> onStatement(message, signed, out);
+            case ProposedBatch proposed -> {
+                catchUp.onPrePrepare(from, proposed);
+                agreement.onPrePrepare(proposed, out);
             }
-            case SPREAD -> onSpreadRequest(message, out);
-            case HELD -> spreadWaiter.onHeld(from, message.message(Held.class).request(), out);
-            case OUTLINE -> outlineAssembler.onOutline(message.message(Outline.class), out);
-            case NOTICE -> forwarder.onNotice(from, message.message(RequestNotice.class), out);
-            case PREPARE -> agreement.onPrepare(message.signed(Prepare.class), out);
-            case COMMIT -> agreement.onCommit(message.signed(Commit.class), out);
-            case CHECKPOINT -> checkpoints.onCheckpoint(message.signed(Checkpoint.class), out);
-            case OUTCOME -> {
-                execution
-                        .repairAnnouncements()
-                        .onVote(message.signed(OutcomeVote.class).statement());
-                confirmer.onVote(from, message.signed(OutcomeVote.class), out);
-            }
-            case VIEW_CHANGE -> viewChanger.onViewChange(message.signed(ViewChange.class), out);
-            case NEW_VIEW -> viewChanger.onNewView(message.signed(NewView.class), out);
-            case STATUS -> catchUp.onStatus(from, message.message(Status.class), out);
-            case DECISION -> catchUp.onDecision(from, message.message(Decision.class), out);
-            case STABLE_PROOF ->
-                catchUp.onStableProof(from, message.message(StableProof.class).certificate(), out);
-            case BATCH_FETCH -> catchUp.onBatchFetch(from, message.message(BatchFetch.class), out);
-            case BATCH_BODY -> onBatch(message.message(BatchBody.class).batch(), out);
-            case READ_REQUEST -> readHandler.onRead(message.from(), message.message(ReadRequest.class), out);
-            case REPLY_FETCH -> {
-                ReplyFetch fetch = message.message(ReplyFetch.class);
-                replies.onReplyFetch(message.from(), fetch.epoch(), fetch.number(), out);
-            }
-            case FOLLOW -> subscriptions.onSubscribe(message.from(), message.message(FollowRequest.class));
-            case PRE_PREPARE -> equivocationDetector.onPrePrepareWithoutBatch(message.signed(PrePrepare.class), out);
-            case LINK -> checkpoints.boundary.onTransitionProof(message.message(Link.class), out);
-            case REPLY_ROOT, REPLY, READ_REPLY, REFUSAL, STATE_FETCH, STATE_NODES, EVENTS ->
+            case ReadRequest read -> readHandler.onRead(message.from(), read, out);
+            case SpreadRequest _ -> onSpreadRequest(message, out);
+            case Held held -> spreadWaiter.onHeld(from, held.request(), out);
+            case Outline outline -> outlineAssembler.onOutline(outline, out);
+            case RequestNotice notice -> forwarder.onNotice(from, notice, out);
+            case FollowRequest follow -> subscriptions.onSubscribe(message.from(), follow);
+            case Status status -> catchUp.onStatus(from, status, out);
+            case ReplyFetch(long epoch, long number) -> replies.onReplyFetch(message.from(), epoch, number, out);
+            case Decision decision -> catchUp.onDecision(from, decision, out);
+            case StableProof proof -> catchUp.onStableProof(from, proof.certificate(), out);
+            case BatchFetch fetch -> catchUp.onBatchFetch(from, fetch, out);
+            case BatchBody(Batch batch) -> onBatch(batch, out);
+            case Link proof -> checkpoints.boundary.onTransitionProof(proof, out);
+            case Reply _, ReadReply _, Refusal _, StateFetch _, StateNodes _, Events _ ->
                 state.countIgnored(IgnoreReason.UNEXPECTED_TYPE, type);
+        }
+    }
+
+    private void onStatement(Verified<?> message, Signed<?> signed, Effects out) {
+        switch (signed.statement()) {
+            case Request _ -> onRequest(message, out);
+            case Prepare _ -> agreement.onPrepare(signed.as(Prepare.class), out);
+            case Commit _ -> agreement.onCommit(signed.as(Commit.class), out);
+            case OutcomeVote vote -> {
+                execution.repairAnnouncements().onVote(vote);
+                confirmer.onVote(message.from().index(), signed.as(OutcomeVote.class), out);
+            }
+            case Checkpoint _ -> checkpoints.onCheckpoint(signed.as(Checkpoint.class), out);
+            case ViewChange _ -> viewChanger.onViewChange(signed.as(ViewChange.class), out);
+            case NewView _ -> viewChanger.onNewView(signed.as(NewView.class), out);
+            case PrePrepare _ -> equivocationDetector.onPrePrepareWithoutBatch(signed.as(PrePrepare.class), out);
+            case ReplyRoot _ -> state.countIgnored(IgnoreReason.UNEXPECTED_TYPE, signed.type());
         }
     }
 
     /** Handles a message from a learner. The verifier rejects messages from all other non-members. */
     private void onLearnerMessage(Verified<?> message, Effects out) {
-        if (message.type() == MessageType.STATUS) {
-            catchUp.onLearnerStatus(message.from().index(), message.message(Status.class), out);
+        if (message.message() instanceof Status status) {
+            catchUp.onLearnerStatus(message.from().index(), status, out);
         } else if (message.type() == MessageType.REQUEST) {
             onRequest(message, out);
         } else {

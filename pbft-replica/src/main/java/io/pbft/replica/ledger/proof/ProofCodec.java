@@ -34,26 +34,31 @@ final class ProofCodec {
     static Bytes encode(LedgerProof proof) {
         WireWriter out = new WireWriter();
         out.bytes(HeadFrames.encode(proof.head()));
-        if (proof instanceof Inclusion inclusion) {
-            out.u8(INCLUSION);
-            out.raw(Codec.encodeLeaf(inclusion.leaf()));
-            out.bytes(inclusion.operation());
-            out.bytes(inclusion.result());
-            out.u32(inclusion.leafIndex());
-            out.list(inclusion.leafPath(), out::digest);
-            putEntryPath(out, inclusion.entryPath());
-        } else if (proof instanceof Consistency consistency) {
-            out.u8(CONSISTENCY);
-            out.bytes(HeadFrames.encode(consistency.older()));
-            putNextEntry(out, consistency.next());
-        } else if (proof instanceof LedgerProof.Key key) {
-            out.u8(key.related().isEmpty() ? KEY : ENCODED_KEY);
-            key.path().put(out);
-            key.related().forEach(path -> path.put(out));
-        } else if (proof instanceof Fork fork) {
-            out.u8(FORK);
-            out.bytes(HeadFrames.encode(fork.shorter()));
-            putNextEntry(out, fork.next());
+        switch (proof) {
+            case Inclusion inclusion -> {
+                out.u8(INCLUSION);
+                out.raw(Codec.encodeLeaf(inclusion.leaf()));
+                out.bytes(inclusion.operation());
+                out.bytes(inclusion.result());
+                out.u32(inclusion.leafIndex());
+                out.list(inclusion.leafPath(), out::digest);
+                putEntryPath(out, inclusion.entryPath());
+            }
+            case Consistency consistency -> {
+                out.u8(CONSISTENCY);
+                out.bytes(HeadFrames.encode(consistency.older()));
+                putNextEntry(out, consistency.next());
+            }
+            case LedgerProof.Key key -> {
+                out.u8(key.related().isEmpty() ? KEY : ENCODED_KEY);
+                key.path().put(out);
+                key.related().forEach(path -> path.put(out));
+            }
+            case Fork fork -> {
+                out.u8(FORK);
+                out.bytes(HeadFrames.encode(fork.shorter()));
+                putNextEntry(out, fork.next());
+            }
         }
         return out.toBytes();
     }

@@ -4,12 +4,14 @@ import io.pbft.checkpoint.StorageFailure;
 import io.pbft.checkpoint.StorageFailure.Part;
 import io.pbft.protocol.Era;
 import io.pbft.protocol.MessageType;
+import io.pbft.protocol.ReplyRoot;
 import io.pbft.protocol.message.Checkpoint;
 import io.pbft.protocol.message.CheckpointCertificate;
 import io.pbft.protocol.message.Commit;
 import io.pbft.protocol.message.Decision;
 import io.pbft.protocol.message.Message;
 import io.pbft.protocol.message.NewView;
+import io.pbft.protocol.message.OutcomeVote;
 import io.pbft.protocol.message.PrePrepare;
 import io.pbft.protocol.message.Prepare;
 import io.pbft.protocol.message.PreparedCertificate;
@@ -17,6 +19,7 @@ import io.pbft.protocol.message.ProposedBatch;
 import io.pbft.protocol.message.Signed;
 import io.pbft.protocol.message.StableProof;
 import io.pbft.protocol.message.ViewChange;
+import io.pbft.protocol.message.client.Request;
 import io.pbft.replica.core.Recovered;
 import io.pbft.replica.core.Reservation;
 import java.util.EnumMap;
@@ -89,17 +92,18 @@ public final class LostVoteDetector {
         if (message instanceof ProposedBatch proposed) {
             recordVote(proposed.prePrepare());
         } else if (message instanceof Signed<?> signed) {
-            if (signed.statement() instanceof Prepare vote) {
-                recordVote(MessageType.PREPARE, vote.seq(), vote.view());
-            } else if (signed.statement() instanceof Commit vote) {
-                recordVote(MessageType.COMMIT, vote.seq(), vote.view());
-            } else if (signed.statement() instanceof Checkpoint vote) {
-                recordVote(MessageType.CHECKPOINT, vote.seq(), 0);
-            } else if (signed.statement() instanceof ViewChange viewChange) {
-                highestRequestedView = Math.max(highestRequestedView, viewChange.view());
-            } else if (signed.statement() instanceof NewView newView) {
-                highestEnteredView = Math.max(highestEnteredView, newView.view());
-                newView.prePrepares().forEach(this::recordVote);
+            switch (signed.statement()) {
+                case Prepare vote -> recordVote(MessageType.PREPARE, vote.seq(), vote.view());
+                case Commit vote -> recordVote(MessageType.COMMIT, vote.seq(), vote.view());
+                case Checkpoint vote -> recordVote(MessageType.CHECKPOINT, vote.seq(), 0);
+                case ViewChange viewChange -> highestRequestedView = Math.max(highestRequestedView, viewChange.view());
+                case NewView newView -> {
+                    highestEnteredView = Math.max(highestEnteredView, newView.view());
+                    newView.prePrepares().forEach(this::recordVote);
+                }
+                // A PRE-PREPARE is promised only with its batch or in a NEW-VIEW. The other statements are not
+                // journaled.
+                case PrePrepare _, OutcomeVote _, Request _, ReplyRoot _ -> {}
             }
         }
     }

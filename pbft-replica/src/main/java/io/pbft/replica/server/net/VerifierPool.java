@@ -273,17 +273,20 @@ public final class VerifierPool implements AutoCloseable {
             }
             VerifierResult verdict = (inBackground ? verifier.withParallelChecks(ParallelChecks.SEQUENTIAL) : verifier)
                     .verify(from, message);
-            if (verdict instanceof VerifierResult.Accepted accepted) {
-                counters.countAccepted();
-                return accepted.message();
-            }
-            VerifierResult.Rejected rejected = (VerifierResult.Rejected) verdict;
-            if (rejected.reason() == Rejection.OTHER_ERA) {
-                nextEraFrames.offer(from, message, content);
-            }
-            recordRejection(from, rejected.reason().name(), rejected.detail());
-            if (rejected.reason() == Rejection.BAD_SIGNATURE && isSignedBySender(from, message)) {
-                admission.block(from);
+            switch (verdict) {
+                case VerifierResult.Accepted accepted -> {
+                    counters.countAccepted();
+                    return accepted.message();
+                }
+                case VerifierResult.Rejected(Rejection reason, String detail) -> {
+                    if (reason == Rejection.OTHER_ERA) {
+                        nextEraFrames.offer(from, message, content);
+                    }
+                    recordRejection(from, reason.name(), detail);
+                    if (reason == Rejection.BAD_SIGNATURE && isSignedBySender(from, message)) {
+                        admission.block(from);
+                    }
+                }
             }
         } catch (MalformedMessage e) {
             recordRejection(from, MessageCounters.MALFORMED, String.valueOf(e.getMessage()));
