@@ -496,29 +496,33 @@ final class ClientLoop implements Network.Listener, Following.SubscriptionContro
     }
 
     private void onEvent(Event event) {
-        if (event instanceof Event.FrameReceived frame) {
-            frameBacklogs.get(frame.replica()).release(frame.frame());
-            processFrame(frame.replica(), frame.frame());
-        } else if (event instanceof Event.ConnectionChanged connection) {
-            LOG.debug("{}: replica {} is {}", config, connection.replica(), connection.up() ? "up" : "down");
-            stepCore(new Input.ConnectionChanged(connection.replica(), connection.up()));
-            if (connection.up()) {
-                replayIfEraConfirmed();
-                clusterTracker
-                        .proofRequest(connection.replica())
-                        .ifPresent(query -> network.send(connection.replica(), query));
+        switch (event) {
+            case Event.FrameReceived(int replica, Bytes frame) -> {
+                frameBacklogs.get(replica).release(frame);
+                processFrame(replica, frame);
             }
-        } else if (event instanceof Event.Cancel cancel) {
-            begin();
-            if (calls.isOpen(cancel.call().ticket)) {
-                stepCore(new Input.AbandonCall(cancel.call().ticket));
+            // The first pass of handleEvents has processed these.
+            case Event.NewCall _, Event.CallbacksFinished _ -> {}
+            case Event.ConnectionChanged(int replica, boolean up) -> {
+                LOG.debug("{}: replica {} is {}", config, replica, up ? "up" : "down");
+                stepCore(new Input.ConnectionChanged(replica, up));
+                if (up) {
+                    replayIfEraConfirmed();
+                    clusterTracker.proofRequest(replica).ifPresent(query -> network.send(replica, query));
+                }
             }
-        } else if (event instanceof Event.LoopTask work) {
-            work.action().run();
-        } else if (event instanceof Event.Close close) {
-            begin();
-            closeDeadlineNanos = Optional.of(close.deadlineNanos());
-            calls.markClosing();
+            case Event.Cancel(PendingCall call) -> {
+                begin();
+                if (calls.isOpen(call.ticket)) {
+                    stepCore(new Input.AbandonCall(call.ticket));
+                }
+            }
+            case Event.LoopTask task -> task.action().run();
+            case Event.Close(long deadlineNanos) -> {
+                begin();
+                closeDeadlineNanos = Optional.of(deadlineNanos);
+                calls.markClosing();
+            }
         }
     }
 
@@ -665,33 +669,29 @@ final class ClientLoop implements Network.Listener, Following.SubscriptionContro
     }
 
     private void executeEffects(Effect effect) {
-        if (effect instanceof Effect.SendRequest send) {
-            sendRequest(send.to(), send.request());
-        } else if (effect instanceof Effect.SpreadLargeRequest spread) {
-            send(spread.to(), new SpreadRequest(signRequest(spread.request())));
-        } else if (effect instanceof Effect.SendUnsigned send) {
-            network.send(send.to(), Bytes.wrap(Codec.encode(send.message())));
-        } else if (effect instanceof Effect.DiscardSignedRequest discard) {
-            signedRequests.remove(discard.firstNumber());
-        } else if (effect instanceof Effect.CompleteOperation complete) {
-            calls.complete(complete.ticket(), complete.reply());
-        } else if (effect instanceof Effect.CompleteRead complete) {
-            calls.completeRead(complete.ticket(), complete.reply());
-        } else if (effect instanceof Effect.FailCall fail) {
-            calls.fail(fail.ticket(), fail.failure());
-        } else if (effect instanceof Effect.RequestNewSession begin) {
-            rejectedSessionCount++;
-            if (Long.bitCount(rejectedSessionCount) == 1) {
-                LOG.warn(
-                        "{}: the replicas rejected the session ({}, {} so far); starting a new one. Check the clocks"
-                                + " of all machines that use this client's key, and that few processes share the key",
-                        config,
-                        begin.reason(),
-                        rejectedSessionCount);
+        switch (effect) {
+            case Effect.CompleteOperation complete -> calls.complete(complete.ticket(), complete.reply());
+            case Effect.CompleteRead complete -> calls.completeRead(complete.ticket(), complete.reply());
+            case Effect.SendRequest send -> sendRequest(send.to(), send.request());
+            case Effect.SendUnsigned(int to, Message message) -> network.send(to, Bytes.wrap(Codec.encode(message)));
+            case Effect.DiscardSignedRequest(long firstNumber) -> signedRequests.remove(firstNumber);
+            case Effect.SpreadLargeRequest(var to, Request request) ->
+                send(to, new SpreadRequest(signRequest(request)));
+            case Effect.SubscriptionEffect subscription -> subscriptions.executeEffect(subscription);
+            case Effect.FailCall fail -> calls.fail(fail.ticket(), fail.failure());
+            case Effect.RequestNewSession begin -> {
+                rejectedSessionCount++;
+                if (Long.bitCount(rejectedSessionCount) == 1) {
+                    LOG.warn(
+                            "{}: the replicas rejected the session ({}, {} so far); starting a new one. Check the"
+                                    + " clocks of all machines that use this client's key, and that few processes"
+                                    + " share the key",
+                            config,
+                            begin.reason(),
+                            rejectedSessionCount);
+                }
+                core.step(new Input.SessionStarted(epochs.nextAt(begin.timestampMillis())), effects);
             }
-            core.step(new Input.SessionStarted(epochs.nextAt(begin.timestampMillis())), effects);
-        } else {
-            subscriptions.executeEffect(effect);
         }
     }
 

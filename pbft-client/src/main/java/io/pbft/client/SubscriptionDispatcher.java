@@ -91,43 +91,42 @@ final class SubscriptionDispatcher {
         pendingSyncs.values().removeIf(sync -> sync.following() == following);
     }
 
-    void executeEffect(Effect effect) {
-        if (effect instanceof Effect.DeliverEvents delivery) {
-            subscription(delivery.ticket()).deliverEvents(delivery.events());
-        } else if (effect instanceof Effect.HorizonQueryStarted started) {
-            horizonQueryTimes.put(started.queryNumber(), Instant.now());
-            thinOutQueryTimes();
-        } else if (effect instanceof Effect.ReportEventProgress quiet) {
-            // If this query's timestamp was discarded, an earlier one is still a valid lower bound.
-            Map.Entry<Long, Instant> queryTime = horizonQueryTimes.floorEntry(quiet.queryNumber());
-            if (queryTime != null) {
-                subscription(quiet.ticket()).deliverProgress(quiet.position(), queryTime.getValue());
+    void executeEffect(Effect.SubscriptionEffect effect) {
+        switch (effect) {
+            case Effect.DeliverEvents delivery ->
+                subscription(delivery.ticket()).deliverEvents(delivery.events());
+            case Effect.HorizonQueryStarted(long queryNumber) -> {
+                horizonQueryTimes.put(queryNumber, Instant.now());
+                thinOutQueryTimes();
             }
-        } else if (effect instanceof Effect.CompleteSync synced) {
-            PendingSync sync = pendingSyncs.remove(synced.syncTicket());
-            if (sync != null) {
-                sync.following().completeSync(sync.future(), synced.position());
+            case Effect.ReportEventProgress(long ticket, Place position, long queryNumber) -> {
+                // If this query's timestamp was discarded, an earlier one is still a valid lower bound.
+                Map.Entry<Long, Instant> queryTime = horizonQueryTimes.floorEntry(queryNumber);
+                if (queryTime != null) {
+                    subscription(ticket).deliverProgress(position, queryTime.getValue());
+                }
             }
-        } else if (effect instanceof Effect.EndSubscription end) {
-            fail(end.ticket(), endedException(end.reason(), end.position()));
-        } else if (effect instanceof Effect.StartAheadOfCluster ahead) {
-            fail(
-                    ahead.ticket(),
-                    aheadOfClusterException(subscription(ahead.ticket()).range.after(), ahead.clusterPosition()));
-        } else if (effect instanceof Effect.SubscriptionRejected rejected) {
-            fail(
-                    rejected.ticket(),
-                    new EventsEndedException(
-                            EventsEndedException.Reason.NOT_ALLOWED,
-                            rejected.position(),
-                            "Cannot follow events: " + CallTracker.KEY_REJECTED_MESSAGE + "."));
-        } else if (effect instanceof Effect.ReportForgedEvents distrust) {
-            forgedReplyCount++;
-            if (Long.bitCount(forgedReplyCount) == 1) {
-                LOG.warn(
-                        "replica {} sent events that differ from those of f + 1 replicas ({} such replies so far)",
-                        distrust.replica(),
-                        forgedReplyCount);
+            case Effect.CompleteSync synced -> {
+                PendingSync sync = pendingSyncs.remove(synced.syncTicket());
+                if (sync != null) {
+                    sync.following().completeSync(sync.future(), synced.position());
+                }
+            }
+            case Effect.EndSubscription end -> fail(end.ticket(), endedException(end.reason(), end.position()));
+            case Effect.StartAheadOfCluster(long ticket, Place reached) ->
+                fail(ticket, aheadOfClusterException(subscription(ticket).range.after(), reached));
+            case Effect.SubscriptionRejected(long ticket, Place position) -> {
+                String message = "Cannot follow events: " + CallTracker.KEY_REJECTED_MESSAGE + ".";
+                fail(ticket, new EventsEndedException(EventsEndedException.Reason.NOT_ALLOWED, position, message));
+            }
+            case Effect.ReportForgedEvents(int replica) -> {
+                forgedReplyCount++;
+                if (Long.bitCount(forgedReplyCount) == 1) {
+                    LOG.warn(
+                            "replica {} sent events that differ from those of f + 1 replicas ({} such replies so far)",
+                            replica,
+                            forgedReplyCount);
+                }
             }
         }
     }

@@ -3,12 +3,29 @@ package io.pbft.client.core;
 import io.pbft.client.core.events.Subscriptions;
 import io.pbft.crypto.Bytes;
 import io.pbft.protocol.Limits;
+import io.pbft.protocol.Link;
 import io.pbft.protocol.NodeId;
 import io.pbft.protocol.Verified;
+import io.pbft.protocol.message.BatchBody;
+import io.pbft.protocol.message.BatchFetch;
+import io.pbft.protocol.message.Decision;
+import io.pbft.protocol.message.Held;
+import io.pbft.protocol.message.Outline;
+import io.pbft.protocol.message.ProposedBatch;
+import io.pbft.protocol.message.RequestNotice;
+import io.pbft.protocol.message.Signed;
+import io.pbft.protocol.message.StableProof;
+import io.pbft.protocol.message.StateFetch;
+import io.pbft.protocol.message.StateNodes;
+import io.pbft.protocol.message.Status;
 import io.pbft.protocol.message.client.Events;
+import io.pbft.protocol.message.client.FollowRequest;
 import io.pbft.protocol.message.client.ReadReply;
+import io.pbft.protocol.message.client.ReadRequest;
 import io.pbft.protocol.message.client.Refusal;
 import io.pbft.protocol.message.client.Reply;
+import io.pbft.protocol.message.client.ReplyFetch;
+import io.pbft.protocol.message.client.SpreadRequest;
 import java.util.Collections;
 import java.util.EnumMap;
 import java.util.List;
@@ -167,41 +184,30 @@ public final class ClientCore {
     }
 
     private void dispatchInput(Input input, Effects out) {
-        if (input instanceof Input.Submit submit) {
-            if (admitCall(submit.ticket(), submit.operation(), out)) {
-                var kind = submit.isRead() ? PendingOperation.Kind.ORDERED_READ : PendingOperation.Kind.WRITE;
-                queue.add(new OperationQueue.QueuedOperation(submit.ticket(), submit.operation(), kind));
+        switch (input) {
+            case Input.Submit(long ticket, var operation, boolean isRead) -> {
+                if (admitCall(ticket, operation, out)) {
+                    var kind = isRead ? PendingOperation.Kind.ORDERED_READ : PendingOperation.Kind.WRITE;
+                    queue.add(new OperationQueue.QueuedOperation(ticket, operation, kind));
+                }
             }
-        } else if (input instanceof Input.Resubmit resubmit) {
-            batcher.resubmit(resubmit, tick, out);
-        } else if (input instanceof Input.Read read) {
-            if (admitCall(read.ticket(), read.operation(), out)) {
-                reads.submit(read);
+            case Input.Read read -> {
+                if (admitCall(read.ticket(), read.operation(), out)) {
+                    reads.submit(read);
+                }
             }
-        } else if (input instanceof Input.Received received) {
-            onMessage(received.message(), out);
-        } else if (input instanceof Input.Tick) {
-            onTick(out);
-        } else if (input instanceof Input.AbandonCall abandon) {
-            onAbandon(abandon.ticket(), out);
-        } else if (input instanceof Input.ConnectionChanged connection) {
-            onConnection(connection.replica(), connection.up(), out);
-        } else if (input instanceof Input.HandshakeCompleted) {
-            reads.onHandshake();
-        } else if (input instanceof Input.SessionStarted started) {
-            onSessionStarted(started, out);
-        } else if (input instanceof Input.MembershipChanged next) {
-            onMembershipChanged(next, out);
-        } else if (input instanceof Input.KeyRejected rejected) {
-            replicas.setRejectsKey(rejected.replica(), true);
-        } else if (input instanceof Input.RoundTripMeasured measured) {
-            replicas.recordRoundTrip(measured.replica(), measured.millis());
-        } else if (input instanceof Input.TrustChanged trust) {
-            replicas.trusted = trust.replica();
-        } else if (input instanceof Input.SubscriptionInput follower) {
-            subscriptions.apply(follower, out);
-        } else {
-            throw new IllegalStateException("unknown input type: " + input);
+            case Input.Received received -> onMessage(received.message(), out);
+            case Input.Tick _ -> onTick(out);
+            case Input.Resubmit resubmit -> batcher.resubmit(resubmit, tick, out);
+            case Input.AbandonCall(long ticket) -> onAbandon(ticket, out);
+            case Input.ConnectionChanged(int replica, boolean up) -> onConnection(replica, up, out);
+            case Input.HandshakeCompleted _ -> reads.onHandshake();
+            case Input.SessionStarted started -> onSessionStarted(started, out);
+            case Input.MembershipChanged next -> onMembershipChanged(next, out);
+            case Input.KeyRejected(int replica) -> replicas.setRejectsKey(replica, true);
+            case Input.RoundTripMeasured(int replica, int millis) -> replicas.recordRoundTrip(replica, millis);
+            case Input.TrustChanged(int replica) -> replicas.trusted = replica;
+            case Input.SubscriptionInput subscription -> subscriptions.apply(subscription, out);
         }
     }
 
@@ -292,48 +298,31 @@ public final class ClientCore {
             countIgnored(Ignored.NOT_A_REPLICA);
             return;
         }
-        switch (message.type()) {
-            case REPLY -> replyCollector.onReply(message.message(Reply.class), tick, out);
-            case READ_REPLY ->
-                reads.onReply(from.index(), message.message(ReadReply.class), tick, out)
-                        .ifPresent(this::countIgnored);
-            case REFUSAL -> {
-                Refusal refusal = message.message(Refusal.class);
-                if (refusal.isForRead()) {
-                    reads.onRefusal(from.index(), refusal.number(), out);
-                } else {
-                    replyCollector.onRefusal(from.index(), refusal, tick, out);
-                }
-            }
-            case EVENTS ->
-                subscriptions
-                        .onEvents(from.index(), message.message(Events.class), out)
-                        .ifPresent(this::countIgnored);
-            case REQUEST,
-                    PRE_PREPARE,
-                    PREPARE,
-                    COMMIT,
-                    CHECKPOINT,
-                    OUTCOME,
-                    VIEW_CHANGE,
-                    NEW_VIEW,
-                    REPLY_ROOT,
-                    PROPOSAL,
-                    REPLY_FETCH,
-                    READ_REQUEST,
-                    STATUS,
-                    DECISION,
-                    STABLE_PROOF,
-                    BATCH_FETCH,
-                    BATCH_BODY,
-                    SPREAD,
-                    HELD,
-                    OUTLINE,
-                    NOTICE,
-                    STATE_FETCH,
-                    STATE_NODES,
-                    LINK,
-                    FOLLOW -> countIgnored(Ignored.WRONG_TYPE);
+        switch (message.message()) {
+            case Reply reply -> replyCollector.onReply(reply, tick, out);
+            case ReadReply reply ->
+                reads.onReply(from.index(), reply, tick, out).ifPresent(this::countIgnored);
+            case Events events ->
+                subscriptions.onEvents(from.index(), events, out).ifPresent(this::countIgnored);
+            case Refusal refusal when refusal.isForRead() -> reads.onRefusal(from.index(), refusal.number(), out);
+            case Refusal refusal -> replyCollector.onRefusal(from.index(), refusal, tick, out);
+            case Signed<?> _,
+                    ProposedBatch _,
+                    Outline _,
+                    Held _,
+                    RequestNotice _,
+                    Status _,
+                    Decision _,
+                    StableProof _,
+                    BatchFetch _,
+                    BatchBody _,
+                    StateFetch _,
+                    StateNodes _,
+                    Link _,
+                    SpreadRequest _,
+                    ReplyFetch _,
+                    ReadRequest _,
+                    FollowRequest _ -> countIgnored(Ignored.WRONG_TYPE);
         }
     }
 

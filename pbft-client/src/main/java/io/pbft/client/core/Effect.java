@@ -45,37 +45,40 @@ public sealed interface Effect {
      */
     record FailCall(long ticket, CallFailure failure) implements Effect {}
 
+    /** An effect that concerns event subscriptions. */
+    sealed interface SubscriptionEffect extends Effect {}
+
     /** Delivers events of one batch to a subscriber. The driver acknowledges them with {@link Input.EventsConsumed}. */
-    record DeliverEvents(long ticket, List<Emitted> events) implements Effect {
+    record DeliverEvents(long ticket, List<Emitted> events) implements SubscriptionEffect {
         public DeliverEvents {
             events = List.copyOf(events);
         }
     }
 
     /** Marks the start of a horizon query. A later {@link ReportEventProgress} refers to this point in time. */
-    record HorizonQueryStarted(long queryNumber) implements Effect {}
+    record HorizonQueryStarted(long queryNumber) implements SubscriptionEffect {}
 
     /** Reports that a subscriber is at {@code position} and has all events that were complete when the query started. */
-    record ReportEventProgress(long ticket, Place position, long queryNumber) implements Effect {}
+    record ReportEventProgress(long ticket, Place position, long queryNumber) implements SubscriptionEffect {}
 
     /** The response to {@link Input.SyncSubscription}. */
-    record CompleteSync(long ticket, long syncTicket, Place position) implements Effect {}
+    record CompleteSync(long ticket, long syncTicket, Place position) implements SubscriptionEffect {}
 
     /**
      * Ends a subscription because f + 1 replicas report that it cannot be served.
      *
      * @param position for {@link Events.Availability#GONE}, the position after which events are still available
      */
-    record EndSubscription(long ticket, Events.Availability reason, Place position) implements Effect {}
+    record EndSubscription(long ticket, Events.Availability reason, Place position) implements SubscriptionEffect {}
 
     /** Ends a subscription whose start position lies beyond {@code clusterPosition}, the cluster's current position. */
-    record StartAheadOfCluster(long ticket, Place clusterPosition) implements Effect {}
+    record StartAheadOfCluster(long ticket, Place clusterPosition) implements SubscriptionEffect {}
 
     /** Ends a subscription at {@code position} because a quorum of replicas keeps rejecting this client's key. */
-    record SubscriptionRejected(long ticket, Place position) implements Effect {}
+    record SubscriptionRejected(long ticket, Place position) implements SubscriptionEffect {}
 
     /** Reports, for the operator's log, that a replica sent events that differ from those of f + 1 replicas. */
-    record ReportForgedEvents(int replica) implements Effect {}
+    record ReportForgedEvents(int replica) implements SubscriptionEffect {}
 
     /**
      * Requests a new session because the replicas rejected the current one. The driver responds with {@link

@@ -2,7 +2,6 @@ package io.pbft.client.core;
 
 import static io.pbft.client.testing.TestCluster.large;
 import static org.assertj.core.api.Assertions.assertThat;
-import static org.assertj.core.api.Assertions.assertThatIllegalStateException;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.pbft.crypto.Bytes;
@@ -17,14 +16,6 @@ import org.junit.jupiter.api.Test;
 
 /** Tests that the core as a whole is deterministic, and that it rejects or ignores invalid inputs. */
 class ClientCoreTest extends ClientCoreFixture {
-    /** The input type is sealed, so null stands in for a new type that has no handler. */
-    @Test
-    void unknownInputIsRejected() {
-        assertThatIllegalStateException()
-                .isThrownBy(() -> core.step((Input) null, effects))
-                .withMessageContaining("unknown input type");
-    }
-
     @Test
     void invalidInputsThrow() {
         submit(5, OP);

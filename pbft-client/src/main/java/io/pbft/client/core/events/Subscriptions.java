@@ -45,27 +45,23 @@ public final class Subscriptions {
     }
 
     public void apply(Input.SubscriptionInput input, Effects out) {
-        if (input instanceof Input.Subscribe follow) {
-            lastId++;
-            int source = (int) Math.floorMod(lastId, (long) replicas.idLimit());
-            EventStream stream = new EventStream(follow, lastId, source, config, replicas, unconsumed);
-            byTicket.put(stream.ticket, stream);
-            byId.put(stream.id, stream);
-            stream.begin(tick, out);
-            stream.setFirstHorizonQuery(horizon.requestNewQuery(tick, out));
-            return;
-        }
-        EventStream stream = byTicket.get(input.ticket());
-        if (stream == null) {
-            // The subscription ended while this input was queued.
-            return;
-        }
-        if (input instanceof Input.EventsConsumed taken) {
-            stream.onEventsConsumed(taken.bytes(), tick, out);
-        } else if (input instanceof Input.SyncSubscription sync) {
-            stream.registerSync(sync.syncTicket(), horizon.requestNewQuery(tick, out));
-        } else {
-            remove(stream);
+        // The subscription may have ended while this input was queued.
+        Optional<EventStream> open = Optional.ofNullable(byTicket.get(input.ticket()));
+        switch (input) {
+            case Input.Subscribe follow -> {
+                lastId++;
+                int source = (int) Math.floorMod(lastId, (long) replicas.idLimit());
+                EventStream stream = new EventStream(follow, lastId, source, config, replicas, unconsumed);
+                byTicket.put(stream.ticket, stream);
+                byId.put(stream.id, stream);
+                stream.begin(tick, out);
+                stream.setFirstHorizonQuery(horizon.requestNewQuery(tick, out));
+            }
+            case Input.EventsConsumed taken ->
+                open.ifPresent(stream -> stream.onEventsConsumed(taken.bytes(), tick, out));
+            case Input.SyncSubscription sync ->
+                open.ifPresent(stream -> stream.registerSync(sync.syncTicket(), horizon.requestNewQuery(tick, out)));
+            case Input.Unsubscribe _ -> open.ifPresent(this::remove);
         }
     }
 
