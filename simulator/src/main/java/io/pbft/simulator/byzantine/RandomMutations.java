@@ -4,21 +4,42 @@ import static io.pbft.simulator.byzantine.PrimaryBehaviours.messageHash;
 
 import io.pbft.crypto.Bytes;
 import io.pbft.crypto.Digest;
+import io.pbft.protocol.Link;
 import io.pbft.protocol.NodeId;
+import io.pbft.protocol.ReplyRoot;
+import io.pbft.protocol.message.Batch;
+import io.pbft.protocol.message.BatchBody;
+import io.pbft.protocol.message.BatchFetch;
 import io.pbft.protocol.message.Checkpoint;
+import io.pbft.protocol.message.CheckpointCertificate;
 import io.pbft.protocol.message.Commit;
 import io.pbft.protocol.message.CommitCertificate;
 import io.pbft.protocol.message.Decision;
+import io.pbft.protocol.message.Held;
 import io.pbft.protocol.message.Message;
 import io.pbft.protocol.message.NewView;
+import io.pbft.protocol.message.OutcomeVote;
+import io.pbft.protocol.message.Outline;
 import io.pbft.protocol.message.PrePrepare;
 import io.pbft.protocol.message.Prepare;
 import io.pbft.protocol.message.PreparedCertificate;
 import io.pbft.protocol.message.ProposedBatch;
+import io.pbft.protocol.message.RequestNotice;
 import io.pbft.protocol.message.Signed;
 import io.pbft.protocol.message.StableProof;
+import io.pbft.protocol.message.StateFetch;
+import io.pbft.protocol.message.StateNodes;
 import io.pbft.protocol.message.Status;
 import io.pbft.protocol.message.ViewChange;
+import io.pbft.protocol.message.client.Events;
+import io.pbft.protocol.message.client.FollowRequest;
+import io.pbft.protocol.message.client.ReadReply;
+import io.pbft.protocol.message.client.ReadRequest;
+import io.pbft.protocol.message.client.Refusal;
+import io.pbft.protocol.message.client.Reply;
+import io.pbft.protocol.message.client.ReplyFetch;
+import io.pbft.protocol.message.client.Request;
+import io.pbft.protocol.message.client.SpreadRequest;
 import io.pbft.simulator.world.SplitMix64;
 import java.util.ArrayList;
 import java.util.List;
@@ -58,54 +79,52 @@ final class RandomMutations extends Behaviour {
     }
 
     private static Message mutate(Message message, BehaviourContext context, long chance) {
-        if (message instanceof Signed<?> signed) {
-            return mutate(signed, context, chance);
-        } else if (message instanceof ProposedBatch m) {
-            PrePrepare header = m.prePrepare().statement();
-            if (header.replica() != context.self()) {
-                return m;
+        return switch (message) {
+            case Signed<?> signed -> mutate(signed, context, chance);
+            case ProposedBatch m -> mutate(m, context, chance);
+            case Status m ->
+                new Status(
+                        perturb(m.view(), chance),
+                        (chance & 64) == 0 ? m.changingView() : !m.changingView(),
+                        perturb(m.lastExecuted(), chance >>> 8),
+                        perturb(m.stableSeq(), chance >>> 16),
+                        m.isResponse(),
+                        perturb(m.awaitedSeq(), chance >>> 24));
+            case Decision(CommitCertificate c, Batch batch) -> {
+                List<Signed<Commit>> commits = new ArrayList<>(c.commits());
+                commits.remove(commits.size() - 1);
+                yield switch ((int) (chance & 3)) {
+                    case 0 ->
+                        new Decision(
+                                new CommitCertificate(c.view(), perturb(c.seq(), chance), c.digest(), c.commits()),
+                                batch);
+                    case 1 -> new Decision(new CommitCertificate(c.view(), c.seq(), c.digest(), commits), batch);
+                    default -> new Decision(c, PrimaryBehaviours.alterBatch(batch, chance >>> 2));
+                };
             }
-            return switch ((int) (chance & 3)) {
-                case 0 ->
-                    PrimaryBehaviours.signedPrePrepare(
-                            perturb(header.view(), chance), header.seq(), m.batch(), context);
-                case 1 ->
-                    PrimaryBehaviours.signedPrePrepare(
-                            header.view(), perturb(header.seq(), chance), m.batch(), context);
-                case 2 ->
-                    PrimaryBehaviours.signedPrePrepare(
-                            header.view(),
-                            header.seq(),
-                            PrimaryBehaviours.alterBatch(m.batch(), chance >>> 2),
-                            context);
-                default -> m.prePrepare();
-            };
-        } else if (message instanceof Status m) {
-            return new Status(
-                    perturb(m.view(), chance),
-                    (chance & 64) == 0 ? m.changingView() : !m.changingView(),
-                    perturb(m.lastExecuted(), chance >>> 8),
-                    perturb(m.stableSeq(), chance >>> 16),
-                    m.isResponse(),
-                    perturb(m.awaitedSeq(), chance >>> 24));
-        } else if (message instanceof Decision m) {
-            CommitCertificate c = m.certificate();
-            List<Signed<Commit>> commits = new ArrayList<>(c.commits());
-            commits.remove(commits.size() - 1);
-            return switch ((int) (chance & 3)) {
-                case 0 ->
-                    new Decision(
-                            new CommitCertificate(c.view(), perturb(c.seq(), chance), c.digest(), c.commits()),
-                            m.batch());
-                case 1 -> new Decision(new CommitCertificate(c.view(), c.seq(), c.digest(), commits), m.batch());
-                default -> new Decision(c, PrimaryBehaviours.alterBatch(m.batch(), chance >>> 2));
-            };
-        } else if (message instanceof StableProof m) {
-            var c = m.certificate();
-            return new StableProof(
-                    new io.pbft.protocol.message.CheckpointCertificate(perturb(c.seq(), chance), c.state(), c.proof()));
+            case StableProof(CheckpointCertificate c) ->
+                new StableProof(new CheckpointCertificate(perturb(c.seq(), chance), c.state(), c.proof()));
+            case SpreadRequest _, Held _, Outline _, RequestNotice _, BatchFetch _, BatchBody _ -> message;
+            case StateFetch _, StateNodes _, Link _ -> message;
+            case Reply _, ReplyFetch _, Refusal _, ReadRequest _, ReadReply _, FollowRequest _, Events _ -> message;
+        };
+    }
+
+    private static Message mutate(ProposedBatch m, BehaviourContext context, long chance) {
+        PrePrepare header = m.prePrepare().statement();
+        if (header.replica() != context.self()) {
+            return m;
         }
-        return message;
+        return switch ((int) (chance & 3)) {
+            case 0 ->
+                PrimaryBehaviours.signedPrePrepare(perturb(header.view(), chance), header.seq(), m.batch(), context);
+            case 1 ->
+                PrimaryBehaviours.signedPrePrepare(header.view(), perturb(header.seq(), chance), m.batch(), context);
+            case 2 ->
+                PrimaryBehaviours.signedPrePrepare(
+                        header.view(), header.seq(), PrimaryBehaviours.alterBatch(m.batch(), chance >>> 2), context);
+            default -> m.prePrepare();
+        };
     }
 
     private static Message mutate(Signed<?> signed, BehaviourContext context, long chance) {
@@ -113,35 +132,36 @@ final class RandomMutations extends Behaviour {
             return signed;
         }
         int self = context.self();
-        if (signed.statement() instanceof Prepare s) {
-            return switch ((int) (chance & 3)) {
-                case 0 -> context.sign(new Prepare(perturb(s.view(), chance), s.seq(), s.digest(), self));
-                case 1 -> context.sign(new Prepare(s.view(), perturb(s.seq(), chance), s.digest(), self));
-                case 2 -> context.sign(new Commit(s.view(), s.seq(), s.digest(), self));
-                default -> context.sign(new Prepare(s.view(), s.seq(), bogusDigest(s.digest()), self));
-            };
-        } else if (signed.statement() instanceof Commit s) {
-            return switch ((int) (chance & 3)) {
-                case 0 -> context.sign(new Commit(perturb(s.view(), chance), s.seq(), s.digest(), self));
-                case 1 -> context.sign(new Commit(s.view(), perturb(s.seq(), chance), s.digest(), self));
-                case 2 -> context.sign(new Prepare(s.view(), s.seq(), s.digest(), self));
-                default -> context.sign(new Commit(s.view(), s.seq(), bogusDigest(s.digest()), self));
-            };
-        } else if (signed.statement() instanceof Checkpoint s) {
-            return (chance & 1) == 0
-                    ? context.sign(new Checkpoint(perturb(s.seq(), chance), s.state(), self))
-                    : context.sign(new Checkpoint(s.seq(), bogusDigest(s.state()), self));
-        } else if (signed.statement() instanceof ViewChange s) {
-            return mutate(s, context, chance);
-        } else if (signed.statement() instanceof NewView s) {
-            List<Signed<ViewChange>> changes = new ArrayList<>(s.viewChanges());
-            if ((chance & 1) == 0 && !changes.isEmpty()) {
-                changes.remove((int) Long.remainderUnsigned(chance >>> 1, changes.size()));
+        return switch (signed.statement()) {
+            case Prepare s ->
+                switch ((int) (chance & 3)) {
+                    case 0 -> context.sign(new Prepare(perturb(s.view(), chance), s.seq(), s.digest(), self));
+                    case 1 -> context.sign(new Prepare(s.view(), perturb(s.seq(), chance), s.digest(), self));
+                    case 2 -> context.sign(new Commit(s.view(), s.seq(), s.digest(), self));
+                    default -> context.sign(new Prepare(s.view(), s.seq(), bogusDigest(s.digest()), self));
+                };
+            case Commit s ->
+                switch ((int) (chance & 3)) {
+                    case 0 -> context.sign(new Commit(perturb(s.view(), chance), s.seq(), s.digest(), self));
+                    case 1 -> context.sign(new Commit(s.view(), perturb(s.seq(), chance), s.digest(), self));
+                    case 2 -> context.sign(new Prepare(s.view(), s.seq(), s.digest(), self));
+                    default -> context.sign(new Commit(s.view(), s.seq(), bogusDigest(s.digest()), self));
+                };
+            case Checkpoint s ->
+                (chance & 1) == 0
+                        ? context.sign(new Checkpoint(perturb(s.seq(), chance), s.state(), self))
+                        : context.sign(new Checkpoint(s.seq(), bogusDigest(s.state()), self));
+            case ViewChange s -> mutate(s, context, chance);
+            case NewView s -> {
+                List<Signed<ViewChange>> changes = new ArrayList<>(s.viewChanges());
+                if ((chance & 1) == 0 && !changes.isEmpty()) {
+                    changes.remove((int) Long.remainderUnsigned(chance >>> 1, changes.size()));
+                }
+                yield context.sign(new NewView(
+                        (chance & 1) == 0 ? s.view() : perturb(s.view(), chance), changes, s.prePrepares(), self));
             }
-            return context.sign(new NewView(
-                    (chance & 1) == 0 ? s.view() : perturb(s.view(), chance), changes, s.prePrepares(), self));
-        }
-        return signed;
+            case PrePrepare _, OutcomeVote _, Request _, ReplyRoot _ -> signed;
+        };
     }
 
     private static Message mutate(ViewChange s, BehaviourContext context, long chance) {
