@@ -162,9 +162,9 @@
 
     <!--
       LMDB is native, and Mockito and Jazzer attach agents to the test JVM. The JDK warns about both unless
-      these flags are set.
+      these flags are set. The class CompilerBug explains ReduceAllocationMerges.
     -->
-    <test.jvm.flags>${test.jvm.compiler} ${test.jvm.locale} -XX:+UseSerialGC -Xmn128m -Dtests.long=${tests.long} -XX:+IgnoreUnrecognizedVMOptions -XX:+UseTransparentHugePages -XX:+EnableDynamicAgentLoading --enable-native-access=ALL-UNNAMED --sun-misc-unsafe-memory-access=allow -Xlog:disable -Xlog:all=error:stderr "-Djava.io.tmpdir=${project.build.directory}"</test.jvm.flags>
+    <test.jvm.flags>${test.jvm.compiler} ${test.jvm.locale} -XX:+UseSerialGC -Xmn128m -Dtests.long=${tests.long} -XX:+IgnoreUnrecognizedVMOptions -XX:+UnlockDiagnosticVMOptions -XX:-ReduceAllocationMerges -XX:+UseTransparentHugePages -XX:+EnableDynamicAgentLoading --enable-native-access=ALL-UNNAMED --sun-misc-unsafe-memory-access=allow -Xlog:disable -Xlog:all=error:stderr "-Djava.io.tmpdir=${project.build.directory}"</test.jvm.flags>
     <test.jvm.coverage/>
     <!--
       The modules that store data, and the command, set test.jvm.locale to this locale. It combines Turkish letter case,

@@ -27,7 +27,9 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.Arguments;
+import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.MethodSource;
+import org.junit.jupiter.params.provider.ValueSource;
 
 /**
  * Compares the launcher with plain {@code java} under a user's JVM options. It uses the JDK of the tests, and each JDK 25
@@ -166,6 +168,34 @@ class LauncherOptionsTest {
                 assertThat(installed.resolve("gc.log")).as(context).content().contains("Using");
             }
         }
+    }
+
+    @ParameterizedTest
+    @CsvSource({
+        "replica, PBFT_JAVA_OPTS, -XX:VMOptionsFile=options",
+        "ledger, PBFT_JAVA_OPTS, -XX:-UnlockDiagnosticVMOptions",
+        "observer, JAVA_TOOL_OPTIONS, -XX:+UnlockDiagnosticVMOptions -XX:+ReduceAllocationMerges",
+        "get, JDK_JAVA_OPTIONS, -XX:TieredStopAtLevel=4"
+    })
+    void faultyCompilerPassIsOffWithAnyOptions(String command, String variable, String options) throws Exception {
+        assertThat(launch(command, variable, options, "ReduceAllocationMerges").out())
+                .isEqualTo("false\n");
+    }
+
+    @ParameterizedTest
+    @ValueSource(strings = {"-Xmx40g", "-XX:+UseCompactObjectHeaders", "-XX:ObjectAlignmentInBytes=16"})
+    void archiveThatDoesNotFitCausesNoMessage(String options) throws Exception {
+        launch("get", "PBFT_JAVA_OPTS", "", "user.dir");
+
+        assertThat(launch("get", "PBFT_JAVA_OPTS", options, "user.dir"))
+                .isEqualTo(new Run(0, installed.toRealPath() + "\n", ""));
+    }
+
+    private static Run launch(String command, String variable, String options, String setting) throws Exception {
+        return run(
+                List.of("sh", "bin/pbft"),
+                new Case(command, options, Outcome.STARTS, setting, ""),
+                Map.of("JAVA_HOME", System.getProperty("java.home"), variable, options));
     }
 
     private static Run run(List<String> program, Case row, Map<String, String> environment) throws Exception {
