@@ -10,7 +10,9 @@
   <description>The starter on Spring Boot 3, which selects Netty 4.1 and older versions of Jackson and Micrometer</description>
 
   <properties>
-    <spring.boot.version>3.5.7</spring.boot.version>
+    <spring.boot.version>3.5.16</spring.boot.version>
+    <!-- Like a user's test, this one starts a replica with the JVM's default options. -->
+    <argLine/>
   </properties>
 
   <dependencyManagement>

@@ -30,7 +30,10 @@ final class LedgerCarryOver {
 
     private LedgerCarryOver() {}
 
-    /** Moves the ledger of {@code from} and the jars that its replay needs, and gives the new directories to {@code owner}. */
+    /**
+     * Moves the ledger of {@code from}, the jars that its replay needs and the record of the Java release. It gives the new
+     * directories to {@code owner}.
+     */
     static void move(ReplicaFolder from, ReplicaFolder to, PosixFileAttributes owner) throws IOException {
         if (!Files.isDirectory(from.path(), LinkOption.NOFOLLOW_LINKS)) {
             return;
@@ -42,6 +45,9 @@ final class LedgerCarryOver {
                 to.keptJars(),
                 name -> Optional.of(name).filter(jar -> jar.matches("[0-9a-f]{64}\\.jar")),
                 owner);
+        // A forged record can keep the replica from starting, as a full disk can, but it affects no result.
+        moveFiles(
+                from.javaRelease(), to.javaRelease(), name -> Optional.of(name).filter(String::isEmpty), owner);
     }
 
     private static void moveFiles(

@@ -1,5 +1,6 @@
 package io.pbft.cli.run;
 
+import io.pbft.replica.host.CompilerBug;
 import java.io.File;
 import java.io.IOException;
 import java.io.InputStream;
@@ -68,7 +69,7 @@ public final class JavaCommand {
         return command;
     }
 
-    /** Returns the JVM options for a replica. This JVM's options come last, so they take precedence. */
+    /** Returns the JVM options for a replica. This JVM's options take precedence over the tuning. */
     public static List<String> replicaJvmOptions() {
         return replicaJvmOptions(
                 inheritableOptions(ManagementFactory.getRuntimeMXBean().getInputArguments()));
@@ -89,6 +90,7 @@ public final class JavaCommand {
             options.add("-XX:+UseSerialGC");
         }
         options.addAll(ownOptions);
+        options.addAll(CompilerBug.OPTIONS);
         return options;
     }
 

@@ -33,6 +33,21 @@ class LedgerCarryOverTest {
     }
 
     @Test
+    void javaReleaseMovesUnlessItIsALink() throws IOException {
+        ReplicaFolder from = new ReplicaFolder(Files.createDirectory(dir.resolve("quarantined")));
+        ReplicaFolder to = new ReplicaFolder(dir.resolve("rebuilt"));
+        PosixFileAttributes owner = Files.readAttributes(dir, PosixFileAttributes.class);
+        Files.createSymbolicLink(from.javaRelease(), Files.writeString(dir.resolve("secret"), "1"));
+        LedgerCarryOver.move(from, to, owner);
+        assertThat(to.javaRelease()).doesNotExist();
+
+        Files.delete(from.javaRelease());
+        Files.writeString(from.javaRelease(), "25\n");
+        LedgerCarryOver.move(from, to, owner);
+        assertThat(to.javaRelease()).hasContent("25");
+    }
+
+    @Test
     void onlyPlainDataFilesMove() throws IOException {
         ReplicaFolder from = new ReplicaFolder(dir.resolve("quarantined"));
         ReplicaFolder to = new ReplicaFolder(Files.createDirectory(dir.resolve("rebuilt")));

@@ -73,6 +73,10 @@ final class HostedJarStore extends JarStore {
         return Optional.empty();
     }
 
+    synchronized boolean hasSource() {
+        return !locations.isEmpty() || !addedJars.isEmpty();
+    }
+
     /** Copies the files that the last lookup has listed. */
     synchronized void copyTo(JarArchive archive) {
         files.forEach((path, file) -> file.version().ifPresent(jar -> archive.keep(jar.digest(), path)));

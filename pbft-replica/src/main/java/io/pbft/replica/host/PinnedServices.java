@@ -62,6 +62,8 @@ public final class PinnedServices implements JarHost.ActiveJars {
     private volatile Optional<JarArchive> archive = Optional.empty();
     private volatile List<JarVersion> jarsInUse = List.of();
 
+    private volatile boolean refusesJars;
+
     private Map<String, JarRules> rulesInUse = Map.of();
 
     private boolean bundlesActive = true;
@@ -86,14 +88,14 @@ public final class PinnedServices implements JarHost.ActiveJars {
                 .filter(jar -> !jar.isRetired() && !loaded.contains(jar) && !stored.contains(jar) && holds(jar));
         return Stream.of(loaded.stream().filter(jar -> !jar.isRetired()), kept, stored.stream())
                 .flatMap(jars -> jars)
-                .filter(jar -> !broken.containsKey(jar))
+                .filter(jar -> !refusesJars && !broken.containsKey(jar))
                 .distinct()
                 .toList();
     }
 
     /** Returns whether the store holds this jar now. Thread-safe. */
     public boolean holds(JarVersion jar) {
-        return find(jar).isPresent();
+        return !refusesJars && find(jar).isPresent();
     }
 
     private Optional<PinnedJar> find(JarVersion jar) {
@@ -103,7 +105,20 @@ public final class PinnedServices implements JarHost.ActiveJars {
     }
 
     private HostedJar require(JarVersion jar) {
+        if (refusesJars) {
+            throw new MissingJarError(jar, ". It cannot run here, because " + CompilerBug.ADVICE);
+        }
         return (HostedJar) find(jar).orElseGet(() -> store.require(jar));
+    }
+
+    /** Returns whether the store has a jar, or a location in which one can appear. */
+    public boolean hasJarSource() {
+        return store.hasSource();
+    }
+
+    /** Treats every jar as missing because of the {@link CompilerBug}, including one that is added to the store later. */
+    public void refuseJars() {
+        refusesJars = true;
     }
 
     /** Until {@link #release}, copies each jar file to this directory before the replica reports or runs it. */

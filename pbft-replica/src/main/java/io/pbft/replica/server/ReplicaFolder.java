@@ -40,6 +40,7 @@ import org.slf4j.LoggerFactory;
  * era-N, eras-N       the transition proofs, served to nodes that were offline
  * key.next.pem        the private key for the next era
  * service             the name and versions of the service, if it is versioned
+ * java-release        the feature release of Java, while a user's service is active
  * kept-jars/          a copy of each pinned jar, for audits
  * evidence/           proofs that other replicas misbehaved
  * admin.json          the process ID and loopback admin port, while the replica runs
@@ -123,6 +124,12 @@ public record ReplicaFolder(Path path) {
     @SuppressWarnings("exports")
     public Path keptJars() {
         return path.resolve("kept-jars");
+    }
+
+    @ApiStatus.Internal
+    @SuppressWarnings("exports")
+    public Path javaRelease() {
+        return path.resolve("java-release");
     }
 
     public Path evidence() {

@@ -9,9 +9,12 @@ import io.pbft.protocol.ClusterConfig;
 import io.pbft.protocol.ConfigException;
 import io.pbft.protocol.service.JarVersion;
 import io.pbft.replica.StateMachine;
+import io.pbft.replica.host.CompilerBug;
 import io.pbft.replica.host.MissingJarError;
 import io.pbft.replica.host.PinnedServices;
+import io.pbft.replica.host.limits.EmbeddedCode;
 import io.pbft.replica.server.admin.AdminEndpoint;
+import io.pbft.replica.server.config.JavaReleaseRecord;
 import io.pbft.replica.server.config.RegistryMigration;
 import io.pbft.replica.server.config.ServiceIdentity;
 import io.pbft.replica.server.disk.Storage;
@@ -26,6 +29,7 @@ import io.pbft.replica.server.runtime.ProofMerger;
 import io.pbft.transport.DaemonThreads;
 import java.io.IOException;
 import java.net.InetSocketAddress;
+import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.Optional;
 import org.jspecify.annotations.Nullable;
@@ -89,7 +93,9 @@ public final class ReplicaServer implements AutoCloseable {
      * Starts replica {@code id}. The replica is listening when this method returns.
      *
      * @param folder the replica's data directory, which contains its key; see {@link ReplicaFolder}
-     * @throws ConfigException if the replica is not in the configuration, or its directory or key is invalid
+     * @throws ConfigException if the replica is not in the configuration, or its directory or key is invalid. If it
+     *     can run a user's service, also if Java lacks the options {@code -XX:+UnlockDiagnosticVMOptions
+     *     -XX:-ReduceAllocationMerges} outside a test, or has {@linkplain ServerOptions#acceptedJava changed its release}
      * @throws KeyFiles.KeyFileException if the key file is unreadable or insecure
      * @throws StorageFailure if stored data is missing or corrupt, or the data directory is a copy
      * @throws io.pbft.transport.TransportException if the replica cannot listen on its address
@@ -107,6 +113,8 @@ public final class ReplicaServer implements AutoCloseable {
             StateMachine stateMachine,
             ServerOptions options,
             Storage storage) {
+        requireSafeCompiler(folder, stateMachine);
+        new JavaReleaseRecord(folder, stateMachine).requireUnchangedOrAccepted(options.acceptedJava());
         ClusterConfig stored = folder.newest(RegistryMigration.withPreparedRegistry(folder, config));
         RegistryMigration.requireActivated(folder, stored);
         LmdbStateStore.freeSpaceForStartup(folder.path());
@@ -122,6 +130,20 @@ public final class ReplicaServer implements AutoCloseable {
             PinnedServices.of(stateMachine).ifPresent(PinnedServices::release);
             throw e;
         }
+    }
+
+    /** Also refuses jars that are not active yet, because their activation would halt all such replicas together. */
+    private static void requireSafeCompiler(ReplicaFolder folder, StateMachine machine) {
+        if (!CompilerBug.threatensServices()) {
+            return;
+        }
+        Optional<PinnedServices> jars = PinnedServices.of(machine);
+        if (EmbeddedCode.existsIn(machine)
+                || (jars.isPresent() && (jars.get().hasJarSource() || Files.exists(folder.keptJars())))) {
+            throw new ConfigException(
+                    folder.path().toString(), "", "cannot run your service, because " + CompilerBug.ADVICE);
+        }
+        jars.ifPresent(PinnedServices::refuseJars);
     }
 
     private ReplicaServer(

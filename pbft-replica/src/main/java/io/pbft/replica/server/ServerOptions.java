@@ -3,6 +3,7 @@ package io.pbft.replica.server;
 import java.net.InetSocketAddress;
 import java.time.Duration;
 import java.util.Optional;
+import java.util.OptionalInt;
 import java.util.function.Consumer;
 import org.jetbrains.annotations.ApiStatus;
 
@@ -22,6 +23,8 @@ import org.jetbrains.annotations.ApiStatus;
  * @param corruption makes the replica Byzantine for a test; otherwise empty
  * @param networkThreads the number of threads that serve connections; ignored if {@code verifierThreads} is 0
  * @param replyThreads the number of threads that sign replies; ignored if {@code verifierThreads} is 0
+ * @param acceptedJava the feature release of Java, such as 29, on which a user's service may continue although it last
+ *     ran on a different one. The environment variable {@code PBFT_ACCEPT_JAVA} has the same effect
  */
 public record ServerOptions(
         boolean rejoin,
@@ -32,7 +35,8 @@ public record ServerOptions(
         Optional<InetSocketAddress> listen,
         Optional<InetSocketAddress> admin,
         int networkThreads,
-        int replyThreads) {
+        int replyThreads,
+        OptionalInt acceptedJava) {
     /** The default scan duration. Little corruption accumulates in a day, and even a large scan causes little load. */
     public static final Duration SCRUB = Duration.ofDays(1);
 
@@ -44,7 +48,16 @@ public record ServerOptions(
      * every two CPUs, but at least two, a network thread for every four CPUs and a reply thread for every eight.
      */
     public static final ServerOptions DEFAULT = new ServerOptions(
-                    false, 0, SCRUB, cause -> {}, Optional.empty(), Optional.empty(), Optional.empty(), 1, 1)
+                    false,
+                    0,
+                    SCRUB,
+                    cause -> {},
+                    Optional.empty(),
+                    Optional.empty(),
+                    Optional.empty(),
+                    1,
+                    1,
+                    OptionalInt.empty())
             .withThreadsFor(Runtime.getRuntime().availableProcessors());
 
     @ApiStatus.Internal
@@ -98,6 +111,11 @@ public record ServerOptions(
         return with(copy -> copy.replyThreads = other);
     }
 
+    /** Returns a copy that accepts a change to this feature release of Java; see {@link #acceptedJava()}. */
+    public ServerOptions withAcceptedJava(int release) {
+        return with(copy -> copy.acceptedJava = OptionalInt.of(release));
+    }
+
     /** Returns a copy with the default thread counts of a machine with {@code cpus} CPUs. */
     ServerOptions withThreadsFor(int cpus) {
         return withVerifierThreads(cpus > 2 ? Math.max(2, share(cpus, 2)) : 0)
@@ -117,7 +135,8 @@ public record ServerOptions(
                 copy.listen,
                 copy.admin,
                 copy.networkThreads,
-                copy.replyThreads);
+                copy.replyThreads,
+                copy.acceptedJava);
     }
 
     /** A mutable copy of the components that the {@code with} methods change. */
@@ -131,6 +150,7 @@ public record ServerOptions(
         Optional<InetSocketAddress> admin = admin();
         int networkThreads = networkThreads();
         int replyThreads = replyThreads();
+        OptionalInt acceptedJava = acceptedJava();
     }
 
     private static int share(int cpus, int divisor) {

@@ -29,6 +29,7 @@ import io.pbft.replica.server.admin.AdminEndpoint;
 import io.pbft.replica.server.admin.RecentEvents;
 import io.pbft.replica.server.config.EmbeddedServices;
 import io.pbft.replica.server.config.JarServices;
+import io.pbft.replica.server.config.JavaReleaseRecord;
 import io.pbft.replica.server.config.PeerConfigTracker;
 import io.pbft.replica.server.config.PeerJars;
 import io.pbft.replica.server.disk.ExecutedBatchesFile;
@@ -124,7 +125,16 @@ public final class EraServer implements AutoCloseable {
                     new TransportOutbox(id, cluster.era().members(), TransportOutbox.Sender.of(transport));
             Consumer<Link> onEnd = proof -> endEra(proof, eras, missedEras, next);
             EraListener listener = new EraListener(
-                    context, recovered, eraStorage, network, outbox, jars, primaryHandover, this::monitoring, onEnd);
+                    context,
+                    recovered,
+                    eraStorage,
+                    network,
+                    outbox,
+                    jars,
+                    new JavaReleaseRecord(folder, stateMachine),
+                    primaryHandover,
+                    this::monitoring,
+                    onEnd);
             EraCore.StartParameters start = new EraCore.StartParameters(
                     config, sealer(scheme, privateKey), services.machine(), disk, recovered);
             this.core = new EraCore(context, start, network, outbox, replies, listener, this::monitoring);

@@ -2,6 +2,7 @@ package io.pbft.benchmarks.compare;
 
 import io.pbft.benchmarks.Programs;
 import io.pbft.benchmarks.sites.Hosts;
+import io.pbft.replica.host.CompilerBug;
 import java.io.BufferedReader;
 import java.io.File;
 import java.io.IOException;
@@ -70,6 +71,7 @@ public final class Subprocess implements AutoCloseable {
         return Programs.commandLine(
                 Programs.jdkTool("java"),
                 jvmOptions,
+                CompilerBug.OPTIONS,
                 List.of("-XX:+IgnoreUnrecognizedVMOptions", "--sun-misc-unsafe-memory-access=allow"),
                 List.of("-cp", System.getProperty("java.class.path"), mainClass),
                 arguments);
