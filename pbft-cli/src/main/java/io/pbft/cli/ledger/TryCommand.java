@@ -223,7 +223,7 @@ public final class TryCommand implements Callable<Integer> {
                     "HISTORY",
                     jar.pinned().isPresent()
                             ? String.valueOf(e.getMessage())
-                            : e.difference().get() + RELEASES_ADVICE);
+                            : e.difference().get() + RELEASES_ADVICE + "." + LedgerReplay.javaAdvice());
             return Optional.empty();
         }
     }

@@ -89,6 +89,11 @@ class EmbeddedReplayTest {
 
         assertFails(replay, versions("5"), true, "the outcomes of entry");
         assertFails(replay, Bundles.over(versions("6")), true, "the state root");
+        assertFails(
+                replay,
+                versions("5"),
+                true,
+                "this replay runs on Java " + Runtime.version().feature());
         Path empty = Files.createFile(dir.resolve("empty.backup"));
         assertFails(replay.withBackup(empty), Bundles.over(versions("5")), false, "not a backup");
         ClusterConfig other = NewCluster.local(4).withParameters(parameters).in(dir.resolve("other"));

@@ -99,7 +99,8 @@ public final class Replay {
             return new Result(replay.run(machine, entry -> {}), head.seq(), head.state());
         } catch (LedgerReplay.ReplayException e) {
             String reason = e.difference()
-                    .map(text -> text + ". Check that the state machine has the layers and versions of the replicas.")
+                    .map(text -> text + ". Check that the state machine has the layers and versions of the replicas."
+                            + LedgerReplay.javaAdvice())
                     .orElseGet(() -> String.valueOf(e.getMessage()).replace("Pass --backup", "Call withBackup"));
             throw new FailedException(reason, e.difference().isPresent(), e);
         } catch (LedgerException e) {

@@ -23,6 +23,7 @@ import io.pbft.replica.core.admin.RepairRules;
 import io.pbft.replica.core.execution.LedgerCommitment;
 import io.pbft.replica.core.replicated.SystemEntry;
 import io.pbft.replica.driver.ReplayDriver;
+import io.pbft.replica.host.CompilerBug;
 import io.pbft.replica.host.MissingJarError;
 import io.pbft.replica.ledger.HeadFrames;
 import io.pbft.replica.ledger.IndexRecord;
@@ -406,7 +407,7 @@ public final class LedgerReplay implements AutoCloseable {
                             + unpinned
                             + ". Pass every jar that they have run with --service."
                             + " If a service was added or removed with"
-                            + " --allow-service-change, also pass a later backup as --backup",
+                            + " --allow-service-change, also pass a later backup as --backup." + javaAdvice(),
                     difference,
                     false,
                     null);
@@ -414,10 +415,18 @@ public final class LedgerReplay implements AutoCloseable {
         return new ReplayException(
                 difference
                         + ". Unless the replicas are embedded in an application with different code, a service is not"
-                        + " deterministic, or the replicas certified a wrong result",
+                        + " deterministic, or the replicas certified a wrong result." + javaAdvice(),
                 difference,
                 true,
                 null);
+    }
+
+    /** Names the auditor's own Java as a possible cause of a difference. The ledger does not record the replicas' Java. */
+    public static String javaAdvice() {
+        return " The cause can also be that this replay runs on Java "
+                + Runtime.version().feature()
+                + ", so repeat it on the Java release that the replicas ran at that time"
+                + (CompilerBug.threatensServices() ? ". In addition, " + CompilerBug.ADVICE : "");
     }
 
     /** Runs the waiting tasks, waits until at most {@code left} checkpoints are in flight, and releases old ones. */
