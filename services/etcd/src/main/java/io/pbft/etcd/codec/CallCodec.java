@@ -32,53 +32,51 @@ public final class CallCodec {
 
     public static Bytes encode(Call call) {
         WireWriter out = WireWriter.scratch();
-        if (call instanceof Call.Txn txn) {
-            out.u8(0);
-            TxnCodec.write(out, txn.request());
-            out.bool(txn.implicit());
-        } else if (call instanceof Call.Compact compact) {
-            writeNumbers(out, 1, compact.revision());
-        } else if (call instanceof Call.GrantLease grant) {
-            writeNumbers(out, 2, grant.id(), grant.ttl());
-        } else if (call instanceof Call.RevokeLease revoke) {
-            writeNumbers(out, 3, revoke.id());
-        } else if (call instanceof Call.KeepAlive keepAlive) {
-            writeNumbers(out, 4, keepAlive.id());
-        } else if (call instanceof Call.Heartbeat beat) {
-            writeNumbers(out, 5, beat.frontEndId(), beat.clockMillis());
-        } else if (call instanceof Call.Status) {
-            out.u8(6);
-        } else if (call instanceof Call.TimeToLive timeToLive) {
-            writeNumbers(out, 7, timeToLive.id());
-            out.bool(timeToLive.withKeys());
-            out.bytes(timeToLive.fromKey());
-        } else if (call instanceof Call.ListLeases list) {
-            writeNumbers(out, 8, list.fromLeaseId());
-        } else if (call instanceof Call.Scan scan) {
-            if (scan.skipCount() > 0) {
-                out.u8(PADDING_TAG);
-                out.u32(Integer.BYTES);
-                out.u32(scan.skipCount());
+        switch (call) {
+            case Call.Txn txn -> {
+                out.u8(0);
+                TxnCodec.write(out, txn.request());
+                out.bool(txn.implicit());
             }
-            writeRange(out, 9, scan.range());
-            out.i64(scan.viewPosition());
-            out.i64(scan.resumePosition());
-            out.u32(scan.limit());
-            out.bool(scan.withValues());
-        } else if (call instanceof Call.ReadValue value) {
-            writeNumbers(out, 10, value.viewPosition(), value.position());
-            out.u8(value.partIndex());
-        } else {
-            Call.ReadChanges log = (Call.ReadChanges) call;
-            writeRange(out, 11, log.range());
-            out.i64(log.fromPosition());
-            out.i64(log.lastRevision());
-            out.bool(log.withPrevious());
+            case Call.Compact(long revision) -> writeNumbers(out, 1, revision);
+            case Call.GrantLease(long id, long ttl) -> writeNumbers(out, 2, id, ttl);
+            case Call.RevokeLease(long id) -> writeNumbers(out, 3, id);
+            case Call.KeepAlive(long id) -> writeNumbers(out, 4, id);
+            case Call.Heartbeat(long frontEndId, long clockMillis) -> writeNumbers(out, 5, frontEndId, clockMillis);
+            case Call.Status _ -> out.u8(6);
+            case Call.TimeToLive(long id, boolean withKeys, Bytes fromKey) -> {
+                writeNumbers(out, 7, id);
+                out.bool(withKeys);
+                out.bytes(fromKey);
+            }
+            case Call.ListLeases(long fromLeaseId) -> writeNumbers(out, 8, fromLeaseId);
+            case Call.Scan scan -> {
+                if (scan.skipCount() > 0) {
+                    out.u8(PADDING_TAG);
+                    out.u32(Integer.BYTES);
+                    out.u32(scan.skipCount());
+                }
+                writeRange(out, 9, scan.range());
+                out.i64(scan.viewPosition());
+                out.i64(scan.resumePosition());
+                out.u32(scan.limit());
+                out.bool(scan.withValues());
+            }
+            case Call.ReadValue value -> {
+                writeNumbers(out, 10, value.viewPosition(), value.position());
+                out.u8(value.partIndex());
+            }
+            case Call.ReadChanges log -> {
+                writeRange(out, 11, log.range());
+                out.i64(log.fromPosition());
+                out.i64(log.lastRevision());
+                out.bool(log.withPrevious());
+            }
         }
         return out.toBytes();
     }
 
-    private static void writeNumbers(WireWriter out, int kind, long... numbers) {
+    static void writeNumbers(WireWriter out, int kind, long... numbers) {
         out.u8(kind);
         for (long number : numbers) {
             out.i64(number);

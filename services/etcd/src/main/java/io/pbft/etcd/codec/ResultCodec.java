@@ -1,5 +1,7 @@
 package io.pbft.etcd.codec;
 
+import static io.pbft.etcd.codec.CallCodec.writeNumbers;
+
 import io.pbft.crypto.Bytes;
 import io.pbft.etcd.api.EtcdError;
 import io.pbft.protocol.Limits;
@@ -35,51 +37,47 @@ public final class ResultCodec {
     private ResultCodec() {}
 
     public static void write(WireWriter out, Result result) {
-        if (result instanceof Result.TxnResult executed) {
-            out.u8(0);
-            out.i64(executed.baseRevision());
-            writeList(out, executed.opResults(), step -> writeOpResult(out, step));
-        } else if (result instanceof Result.Failed failed) {
-            out.u8(1);
-            out.u8(ERRORS.indexOf(failed.error()));
-        } else if (result instanceof Result.RevisionNotReached) {
-            out.u8(2);
-        } else if (result instanceof Result.Compacted compacted) {
-            out.u8(3);
-            out.i64(compacted.compactRevision());
-        } else if (result instanceof Result.StoreStatus store) {
-            out.u8(4);
-            out.i64(store.revision());
-            out.i64(store.compactRevision());
-            out.i64(store.usedBytes());
-            out.bool(store.hasBacklog());
-        } else if (result instanceof Result.Page page) {
-            out.u8(5);
-            writePage(out, page);
-        } else if (result instanceof Result.ValuePart part) {
-            out.u8(6);
-            out.bytes(part.content());
-        } else if (result instanceof Result.Changes changes) {
-            out.u8(7);
-            writeList(out, changes.changes(), change -> writeChange(out, change));
-            out.i64(changes.nextPosition());
-        } else if (result instanceof Result.LeaseState lease) {
-            out.u8(8);
-            out.i64(lease.revision());
-            out.i64(lease.id());
-            out.i64(lease.ttl());
-            out.i64(lease.grantedTtl());
-            writeList(out, lease.keys(), out::bytes);
-            out.bool(lease.hasMoreKeys());
-        } else {
-            Result.LeaseList list = (Result.LeaseList) result;
-            out.u8(9);
-            out.i64(list.revision());
-            writeList(out, list.leases(), lease -> {
-                out.i64(lease.id());
-                out.i64(lease.deadlineMillis());
-            });
-            out.bool(list.hasMoreLeases());
+        switch (result) {
+            case Result.TxnResult executed -> {
+                writeNumbers(out, 0, executed.baseRevision());
+                writeList(out, executed.opResults(), step -> writeOpResult(out, step));
+            }
+            case Result.Failed(EtcdError error) -> {
+                out.u8(1);
+                out.u8(ERRORS.indexOf(error));
+            }
+            case Result.RevisionNotReached _ -> out.u8(2);
+            case Result.Compacted(long compactRevision) -> writeNumbers(out, 3, compactRevision);
+            case Result.StoreStatus store -> {
+                writeNumbers(out, 4, store.revision(), store.compactRevision(), store.usedBytes());
+                out.bool(store.hasBacklog());
+            }
+            case Result.Page page -> {
+                out.u8(5);
+                writePage(out, page);
+            }
+            case Result.ValuePart(Bytes content) -> {
+                out.u8(6);
+                out.bytes(content);
+            }
+            case Result.Changes changes -> {
+                out.u8(7);
+                writeList(out, changes.changes(), change -> writeChange(out, change));
+                out.i64(changes.nextPosition());
+            }
+            case Result.LeaseState lease -> {
+                writeNumbers(out, 8, lease.revision(), lease.id(), lease.ttl(), lease.grantedTtl());
+                writeList(out, lease.keys(), out::bytes);
+                out.bool(lease.hasMoreKeys());
+            }
+            case Result.LeaseList list -> {
+                writeNumbers(out, 9, list.revision());
+                writeList(out, list.leases(), lease -> {
+                    out.i64(lease.id());
+                    out.i64(lease.deadlineMillis());
+                });
+                out.bool(list.hasMoreLeases());
+            }
         }
     }
 

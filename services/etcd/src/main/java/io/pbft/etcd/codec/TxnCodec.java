@@ -51,29 +51,34 @@ final class TxnCodec {
     }
 
     private static void writeOp(WireWriter out, RequestOp op) {
-        if (op instanceof RangeRequest range) {
-            out.u8(0);
-            out.bytes(KeyRange.truncateBound(range.key()));
-            out.bytes(KeyRange.truncateBound(range.rangeEnd()));
-            out.i64(range.revision());
-            out.u32(Requests.keysToRead(range));
-            out.bool(Requests.needsValues(range));
-        } else if (op instanceof PutRequest put) {
-            out.u8(1);
-            out.bytes(put.key());
-            out.bytes(put.value());
-            out.i64(put.lease());
-            out.bool(put.prevKv());
-            out.bool(put.ignoreValue());
-            out.bool(put.ignoreLease());
-        } else if (op instanceof DeleteRangeRequest delete) {
-            out.u8(2);
-            out.bytes(KeyRange.truncateBound(delete.key()));
-            out.bytes(KeyRange.truncateBound(delete.rangeEnd()));
-            out.bool(delete.prevKv());
-        } else {
-            out.u8(3);
-            write(out, (TxnRequest) op);
+        switch (op) {
+            case RangeRequest range -> {
+                out.u8(0);
+                out.bytes(KeyRange.truncateBound(range.key()));
+                out.bytes(KeyRange.truncateBound(range.rangeEnd()));
+                out.i64(range.revision());
+                out.u32(Requests.keysToRead(range));
+                out.bool(Requests.needsValues(range));
+            }
+            case PutRequest put -> {
+                out.u8(1);
+                out.bytes(put.key());
+                out.bytes(put.value());
+                out.i64(put.lease());
+                out.bool(put.prevKv());
+                out.bool(put.ignoreValue());
+                out.bool(put.ignoreLease());
+            }
+            case DeleteRangeRequest delete -> {
+                out.u8(2);
+                out.bytes(KeyRange.truncateBound(delete.key()));
+                out.bytes(KeyRange.truncateBound(delete.rangeEnd()));
+                out.bool(delete.prevKv());
+            }
+            case TxnRequest nested -> {
+                out.u8(3);
+                write(out, nested);
+            }
         }
     }
 

@@ -94,9 +94,12 @@ final class Transaction {
         List<Supplier<? extends ResponseOp>> ops = new ArrayList<>();
         for (RequestOp op : succeeded ? txn.success() : txn.failure()) {
             ops.add(
-                    op instanceof TxnRequest nested
-                            ? planTxnResponse(nested, steps, false)
-                            : planOpResponse(op, steps.next()));
+                    switch (op) {
+                        case TxnRequest nested -> planTxnResponse(nested, steps, false);
+                        case RangeRequest range -> planRangeResponse(range, steps.next());
+                        case PutRequest put -> planPutResponse(put, steps.next());
+                        case DeleteRangeRequest delete -> planDeleteResponse(delete, steps.next());
+                    });
         }
         return () -> {
             List<ResponseOp> responses = new ArrayList<>(ops.size());
@@ -107,24 +110,38 @@ final class Transaction {
         };
     }
 
-    private Supplier<? extends ResponseOp> planOpResponse(RequestOp op, Result.OpResult step) {
+    /** Counts the changes of an operation, and returns the view that the operation saw. */
+    private long visit(Result.OpResult step) {
         long view = HistoryPosition.of(baseRevision + 1, changeCount);
         changeCount += step.changeCountOrSuccess();
-        ResponseHeader header =
-                call.implicit() ? context.headers().forRevision(revision()) : ResponseHeader.of(revision());
-        if (op instanceof RangeRequest range) {
-            RangeReader reader = addRangeReader(
-                    range, range.revision() > 0 ? HistoryPosition.afterRevision(range.revision()) : view, step);
-            return () -> reader.response(header);
-        }
-        if (op instanceof PutRequest put) {
-            Supplier<List<KeyValue>> previous = planPreviousValues(put.prevKv(), put.key(), Bytes.EMPTY, view, step);
-            return () -> {
-                List<KeyValue> kvs = previous.get();
-                return new PutResponse(header, kvs.isEmpty() ? null : kvs.get(0));
-            };
-        }
-        DeleteRangeRequest delete = (DeleteRangeRequest) op;
+        return view;
+    }
+
+    private ResponseHeader opHeader() {
+        return call.implicit() ? context.headers().forRevision(revision()) : ResponseHeader.of(revision());
+    }
+
+    private Supplier<ResponseOp> planRangeResponse(RangeRequest range, Result.OpResult step) {
+        long view = visit(step);
+        ResponseHeader header = opHeader();
+        RangeReader reader = addRangeReader(
+                range, range.revision() > 0 ? HistoryPosition.afterRevision(range.revision()) : view, step);
+        return () -> reader.response(header);
+    }
+
+    private Supplier<ResponseOp> planPutResponse(PutRequest put, Result.OpResult step) {
+        long view = visit(step);
+        ResponseHeader header = opHeader();
+        Supplier<List<KeyValue>> previous = planPreviousValues(put.prevKv(), put.key(), Bytes.EMPTY, view, step);
+        return () -> {
+            List<KeyValue> kvs = previous.get();
+            return new PutResponse(header, kvs.isEmpty() ? null : kvs.get(0));
+        };
+    }
+
+    private Supplier<ResponseOp> planDeleteResponse(DeleteRangeRequest delete, Result.OpResult step) {
+        long view = visit(step);
+        ResponseHeader header = opHeader();
         Supplier<List<KeyValue>> previous =
                 planPreviousValues(delete.prevKv(), delete.key(), delete.rangeEnd(), view, step);
         return () -> new DeleteRangeResponse(header, step.changeCountOrSuccess(), previous.get());

@@ -59,17 +59,17 @@ final class Validation {
     }
 
     private void checkOp(RequestOp op, int opsMax) {
-        if (op instanceof RangeRequest range) {
-            checkKey(range.key(), range.rangeEnd().size());
-        } else if (op instanceof PutRequest put) {
-            checkKey(put.key(), put.value().size());
-            require(!put.ignoreValue() || put.value().isEmpty(), EtcdError.VALUE_PROVIDED);
-            require(!put.ignoreLease() || put.lease() == 0, EtcdError.LEASE_PROVIDED);
-            hasOversizedKey |= put.key().size() > EtcdLimits.KEY_BYTES_MAX;
-        } else if (op instanceof DeleteRangeRequest delete) {
-            checkKey(delete.key(), delete.rangeEnd().size());
-        } else {
-            checkTxn((TxnRequest) op, opsMax);
+        switch (op) {
+            case RangeRequest range -> checkKey(range.key(), range.rangeEnd().size());
+            case PutRequest put -> {
+                checkKey(put.key(), put.value().size());
+                require(!put.ignoreValue() || put.value().isEmpty(), EtcdError.VALUE_PROVIDED);
+                require(!put.ignoreLease() || put.lease() == 0, EtcdError.LEASE_PROVIDED);
+                hasOversizedKey |= put.key().size() > EtcdLimits.KEY_BYTES_MAX;
+            }
+            case DeleteRangeRequest delete ->
+                checkKey(delete.key(), delete.rangeEnd().size());
+            case TxnRequest nested -> checkTxn(nested, opsMax);
         }
     }
 

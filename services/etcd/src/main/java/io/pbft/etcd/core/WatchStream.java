@@ -6,6 +6,7 @@ import io.pbft.etcd.api.Watch;
 import io.pbft.etcd.api.Watch.Event;
 import io.pbft.etcd.api.Watch.WatchCancelRequest;
 import io.pbft.etcd.api.Watch.WatchCreateRequest;
+import io.pbft.etcd.api.Watch.WatchProgressRequest;
 import io.pbft.etcd.api.Watch.WatchRequest;
 import io.pbft.etcd.codec.Call;
 import io.pbft.etcd.codec.KeyRange;
@@ -157,26 +158,36 @@ final class WatchStream implements Watch.Stream {
 
     /** Handles a request, or returns false if it has to wait. */
     private boolean tryHandleRequest(QueuedRequest waiting) {
-        if (waiting.request instanceof WatchCreateRequest create) {
-            if (waiting.storeStatus == null) {
-                return false;
+        switch (waiting.request) {
+            case WatchCreateRequest create -> {
+                if (waiting.storeStatus == null) {
+                    return false;
+                }
+                createWatcher(create, waiting.storeStatus);
             }
-            createWatcher(create, waiting.storeStatus);
-        } else if (waiting.request instanceof WatchCancelRequest cancel) {
-            // Deliver the events of the writes that completed before the cancellation first, as etcd usually does.
-            if (feed.headRevision() < waiting.revisionAtArrival) {
-                return false;
+            case WatchCancelRequest(long watchId) -> {
+                // Deliver the events of the writes that completed before the cancellation first, as etcd usually does.
+                if (feed.headRevision() < waiting.revisionAtArrival) {
+                    return false;
+                }
+                Watcher watcher = watchers.remove(watchId);
+                if (watcher != null) {
+                    discardWatcher(watcher);
+                    output.sendCanceled(watcher.id, "");
+                }
             }
-            Watcher watcher = watchers.remove(cancel.watchId());
-            if (watcher != null) {
-                discardWatcher(watcher);
-                output.sendCanceled(watcher.id, "");
-            }
-        } else if (openWatcherCount > 0) {
-            pendingProgressCount++;
-            minProgressRevision = Math.max(minProgressRevision, waiting.revisionAtArrival);
+            case WatchProgressRequest _ -> requestProgress(waiting.revisionAtArrival);
+            // An embedding application can pass null, and an exception here would stop the whole front end.
+            case null -> requestProgress(waiting.revisionAtArrival);
         }
         return true;
+    }
+
+    private void requestProgress(long revision) {
+        if (openWatcherCount > 0) {
+            pendingProgressCount++;
+            minProgressRevision = Math.max(minProgressRevision, revision);
+        }
     }
 
     private void createWatcher(WatchCreateRequest request, Result.StoreStatus store) {

@@ -10,6 +10,7 @@ import io.pbft.etcd.api.Kv.DeleteRangeRequest;
 import io.pbft.etcd.api.Kv.PutRequest;
 import io.pbft.etcd.api.Kv.RangeRequest;
 import io.pbft.etcd.api.Kv.RequestOp;
+import io.pbft.etcd.api.Kv.TxnRequest;
 import io.pbft.etcd.codec.Call;
 import io.pbft.etcd.codec.CallCodec;
 import io.pbft.etcd.codec.Command;
@@ -72,19 +73,21 @@ final class CommandExecution {
         long elapsed = Math.max(0, Math.min(Integer.MAX_VALUE, operation.seq() - meta.writeDebtSeq));
         meta.writeDebtBytes = Math.max(0, meta.writeDebtBytes - elapsed * DEBT_REPAID_PER_SEQ);
         meta.writeDebtSeq = operation.seq();
-        if (command instanceof Command.Batch batch) {
-            return run(batch.calls(), operation.payloadView().size());
-        }
-        if (command instanceof Command.UploadPart part) {
-            uploadOf(part.frontEndId()).add(part.index(), part.content());
-            return run(List.of(new Call.Status()), 0);
-        }
-        Command.FinishUpload whole = (Command.FinishUpload) command;
-        Bytes uploaded = whole.prefix().concat(uploadOf(whole.frontEndId()).assemble(whole.partCount()));
-        if (!Digest.of(uploaded).equals(whole.digest())) {
-            throw new IllegalArgumentException("the uploaded parts belong to a different request");
-        }
-        return run(List.of(CallCodec.decode(uploaded)), uploaded.size());
+        return switch (command) {
+            case Command.Batch(List<Call> calls) ->
+                run(calls, operation.payloadView().size());
+            case Command.UploadPart(long frontEndId, int part, Bytes content) -> {
+                uploadOf(frontEndId).add(part, content);
+                yield run(List.of(new Call.Status()), 0);
+            }
+            case Command.FinishUpload(long frontEndId, Bytes prefix, int partCount, Digest digest) -> {
+                Bytes uploaded = prefix.concat(uploadOf(frontEndId).assemble(partCount));
+                if (!Digest.of(uploaded).equals(digest)) {
+                    throw new IllegalArgumentException("the uploaded parts belong to a different request");
+                }
+                yield run(List.of(CallCodec.decode(uploaded)), uploaded.size());
+            }
+        };
     }
 
     private Upload uploadOf(long frontEndId) {
@@ -125,45 +128,44 @@ final class CommandExecution {
 
     /** Returns the space that a call's result needs if all its pages are empty or omitted. */
     private static int minResultBytes(Call call) {
-        if (call instanceof Call.Txn txn) {
-            return ResultCodec.RESULT_OVERHEAD_BYTES + ResultCodec.OP_RESULT_BYTES * Requests.countOps(txn.request());
-        }
-        if (call instanceof Call.Scan) {
-            return PageReader.OVERHEAD_BYTES;
-        }
-        return ResultCodec.RESULT_OVERHEAD_BYTES + (call instanceof Call.ReadValue ? EtcdLimits.VALUE_PART_BYTES : 0);
+        return switch (call) {
+            case Call.Txn txn ->
+                ResultCodec.RESULT_OVERHEAD_BYTES + ResultCodec.OP_RESULT_BYTES * Requests.countOps(txn.request());
+            case Call.Scan _ -> PageReader.OVERHEAD_BYTES;
+            case Call.ReadValue _ -> ResultCodec.RESULT_OVERHEAD_BYTES + EtcdLimits.VALUE_PART_BYTES;
+            case Call.Write _, Call.Status _, Call.TimeToLive _, Call.ListLeases _, Call.ReadChanges _ ->
+                ResultCodec.RESULT_OVERHEAD_BYTES;
+        };
     }
 
     private Result run(Call call) {
-        if (call instanceof Call.Txn txn) {
-            return transact(txn);
-        } else if (call instanceof Call.Scan scan) {
-            return pages.scan(scan);
-        } else if (call instanceof Call.ReadValue value) {
-            return pages.readValuePart(value);
-        } else if (call instanceof Call.ReadChanges log) {
-            return pages.readChanges(log);
-        } else if (call instanceof Call.KeepAlive keepAlive) {
-            return leases.keepAlive(state, keepAlive.id());
-        } else if (call instanceof Call.TimeToLive timeToLive) {
-            return leases.timeToLive(timeToLive);
-        } else if (call instanceof Call.ListLeases list) {
-            return leases.list(list.fromLeaseId());
-        } else if (call instanceof Call.GrantLease grant) {
-            requireQuota(Leases.LEASE_BYTES);
-            return leases.grant(state, grant, operation.seed());
-        } else if (call instanceof Call.Heartbeat beat) {
-            return heartbeat(beat);
-        } else if (call instanceof Call.RevokeLease revoke) {
-            if (leases.hasPendingDeletes(revoke.id())) {
-                throw new CallPostponedException();
+        return switch (call) {
+            case Call.Txn txn -> transact(txn);
+            case Call.Status _ -> storeStatus(false);
+            case Call.Scan scan -> pages.scan(scan);
+            case Call.ReadValue value -> pages.readValuePart(value);
+            case Call.ReadChanges log -> pages.readChanges(log);
+            case Call.KeepAlive(long id) -> leases.keepAlive(state, id);
+            case Call.TimeToLive timeToLive -> leases.timeToLive(timeToLive);
+            case Call.ListLeases(long fromLeaseId) -> leases.list(fromLeaseId);
+            case Call.GrantLease grant -> {
+                requireQuota(Leases.LEASE_BYTES);
+                yield leases.grant(state, grant, operation.seed());
             }
-            budget.prepayUnits(leases.require(revoke.id()).keyWeight());
-            leases.revoke(state, revoke.id());
-        } else if (call instanceof Call.Compact compact) {
-            new Compactor(state, meta, budget, history, index).compact(compact.revision());
-        }
-        return storeStatus(false);
+            case Call.Heartbeat beat -> heartbeat(beat);
+            case Call.RevokeLease(long id) -> {
+                if (leases.hasPendingDeletes(id)) {
+                    throw new CallPostponedException();
+                }
+                budget.prepayUnits(leases.require(id).keyWeight());
+                leases.revoke(state, id);
+                yield storeStatus(false);
+            }
+            case Call.Compact(long revision) -> {
+                new Compactor(state, meta, budget, history, index).compact(revision);
+                yield storeStatus(false);
+            }
+        };
     }
 
     private Result storeStatus(boolean backlog) {
@@ -184,15 +186,13 @@ final class CommandExecution {
         RevisionWriter revision = new RevisionWriter(state, meta, leases, index);
         List<Result.OpResult> steps = new ArrayList<>(plan.ops().size());
         for (RequestOp op : plan.ops()) {
-            if (op instanceof RangeRequest range) {
-                steps.add(range(range, revision));
-            } else if (op instanceof PutRequest put) {
-                steps.add(put(put, revision));
-            } else if (op instanceof DeleteRangeRequest delete) {
-                steps.add(delete(delete, plan.keysToDelete(steps.size()), revision));
-            } else {
-                steps.add(new Result.OpResult(plan.succeeded(steps.size()) ? 1 : 0, null));
-            }
+            steps.add(
+                    switch (op) {
+                        case RangeRequest range -> range(range, revision);
+                        case PutRequest put -> put(put, revision);
+                        case DeleteRangeRequest delete -> delete(delete, plan.keysToDelete(steps.size()), revision);
+                        case TxnRequest _ -> new Result.OpResult(plan.succeeded(steps.size()) ? 1 : 0, null);
+                    });
         }
         revision.commit();
         return new Result.TxnResult(before, steps);

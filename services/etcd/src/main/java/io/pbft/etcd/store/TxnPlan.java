@@ -91,9 +91,12 @@ final class TxnPlan {
     }
 
     private static boolean readsPages(RequestOp op) {
-        return op instanceof RangeRequest
-                || (op instanceof PutRequest put && put.prevKv())
-                || (op instanceof DeleteRangeRequest delete && delete.prevKv());
+        return switch (op) {
+            case RangeRequest _ -> true;
+            case PutRequest put -> put.prevKv();
+            case DeleteRangeRequest delete -> delete.prevKv();
+            case TxnRequest _ -> false;
+        };
     }
 
     /** Returns the transaction and the chosen operations in execution order. */

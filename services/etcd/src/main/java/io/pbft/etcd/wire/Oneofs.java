@@ -50,11 +50,12 @@ final class Oneofs {
             @Nullable DeleteRangeRequest requestDeleteRange,
             @Nullable TxnRequest requestTxn) {
         static Request of(RequestOp operation) {
-            return new Request(
-                    operation instanceof RangeRequest range ? range : null,
-                    operation instanceof PutRequest put ? put : null,
-                    operation instanceof DeleteRangeRequest delete ? delete : null,
-                    operation instanceof TxnRequest txn ? txn : null);
+            return switch (operation) {
+                case RangeRequest range -> new Request(range, null, null, null);
+                case PutRequest put -> new Request(null, put, null, null);
+                case DeleteRangeRequest delete -> new Request(null, null, delete, null);
+                case TxnRequest txn -> new Request(null, null, null, txn);
+            };
         }
 
         RequestOp operation() {
@@ -68,11 +69,12 @@ final class Oneofs {
             @Nullable DeleteRangeResponse responseDeleteRange,
             @Nullable TxnResponse responseTxn) {
         static Response of(ResponseOp operation) {
-            return new Response(
-                    operation instanceof RangeResponse range ? range : null,
-                    operation instanceof PutResponse put ? put : null,
-                    operation instanceof DeleteRangeResponse delete ? delete : null,
-                    operation instanceof TxnResponse txn ? txn : null);
+            return switch (operation) {
+                case RangeResponse range -> new Response(range, null, null, null);
+                case PutResponse put -> new Response(null, put, null, null);
+                case DeleteRangeResponse delete -> new Response(null, null, delete, null);
+                case TxnResponse txn -> new Response(null, null, null, txn);
+            };
         }
 
         ResponseOp operation() {

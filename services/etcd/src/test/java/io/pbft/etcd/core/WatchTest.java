@@ -231,6 +231,12 @@ class WatchTest {
     }
 
     @Test
+    void nullRequestCountsAsAProgressRequest() {
+        client.send(ALL);
+        assertThat(client.send(null)).extracting(WatchResponse::watchId).containsExactly(-1L);
+    }
+
+    @Test
     void periodicProgressReachesOnlyIdleWatchersThatRequestedIt() {
         client.send(create(1, false, false, false));
         client.send(create(2, true, false, false));
