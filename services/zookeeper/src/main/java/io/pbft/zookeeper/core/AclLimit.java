@@ -24,18 +24,17 @@ final class AclLimit {
     }
 
     Write clearOversizedAcls(Write write) {
-        if (write instanceof Write.Create create && isTooLarge(create.acl())) {
-            return new Write.Create(
-                    create.opcode(), create.path(), create.data(), List.of(), create.flags(), create.ttl());
-        }
-        if (write instanceof Write.SetAcl set && isTooLarge(set.acl())) {
-            return new Write.SetAcl(set.path(), List.of(), set.version());
-        }
-        if (write instanceof Write.Multi multi) {
-            return new Write.Multi(
-                    multi.parts().stream().map(this::clearOversizedAcls).toList());
-        }
-        return write;
+        return switch (write) {
+            case Write.Create create
+            when isTooLarge(create.acl()) ->
+                new Write.Create(
+                        create.opcode(), create.path(), create.data(), List.of(), create.flags(), create.ttl());
+            case Write.SetAcl set when isTooLarge(set.acl()) -> new Write.SetAcl(set.path(), List.of(), set.version());
+            case Write.Multi(List<Write> parts) ->
+                new Write.Multi(parts.stream().map(this::clearOversizedAcls).toList());
+            case Write.Create _, Write.SetAcl _, Write.Delete _, Write.SetData _, Write.Check _ -> write;
+            case Write.OpenSession _, Write.MoveSession _, Write.CloseSession _ -> write;
+        };
     }
 
     private boolean isTooLarge(List<Acl> acl) {

@@ -115,31 +115,38 @@ public sealed interface TreeRequest {
     @SuppressWarnings("exports")
     default Bytes encode() {
         WireWriter out = new WireWriter();
-        if (this instanceof Writes writes) {
-            out.u8(0);
-            out.i64(writes.speaker);
-            out.u32(writes.writes.size());
-            writes.writes.forEach(write -> TreeCodec.put(out, write));
-        } else if (this instanceof Beat beat) {
-            out.u8(1);
-            out.i64(beat.speaker);
-            out.i64(beat.clockMillis);
-        } else if (this instanceof Entries entries) {
-            out.u8(2);
-            out.bytes(entries.from);
-        } else if (this instanceof Log log) {
-            out.u8(3);
-            out.i64(log.block);
-            out.u32(log.part);
-        } else if (this instanceof Part part) {
-            out.u8(4);
-            out.i64(part.speaker);
-            out.u32(part.part);
-            out.bytes(part.content);
-        } else if (this instanceof Whole whole) {
-            out.u8(5);
-            out.i64(whole.speaker);
-            out.u32(whole.parts);
+        switch (this) {
+            case Writes writes -> {
+                out.u8(0);
+                out.i64(writes.speaker);
+                out.u32(writes.writes.size());
+                writes.writes.forEach(write -> TreeCodec.put(out, write));
+            }
+            case Beat beat -> {
+                out.u8(1);
+                out.i64(beat.speaker);
+                out.i64(beat.clockMillis);
+            }
+            case Entries entries -> {
+                out.u8(2);
+                out.bytes(entries.from);
+            }
+            case Log log -> {
+                out.u8(3);
+                out.i64(log.block);
+                out.u32(log.part);
+            }
+            case Part part -> {
+                out.u8(4);
+                out.i64(part.speaker);
+                out.u32(part.part);
+                out.bytes(part.content);
+            }
+            case Whole whole -> {
+                out.u8(5);
+                out.i64(whole.speaker);
+                out.u32(whole.parts);
+            }
         }
         return out.toBytes();
     }

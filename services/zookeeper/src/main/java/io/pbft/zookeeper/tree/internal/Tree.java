@@ -51,22 +51,15 @@ final class Tree {
      * @throws TreeError if the write fails, in which case the caller must undo its partial changes
      */
     WriteOutcome run(Write write, Caller caller, long session, WriteStamp now) {
-        if (write instanceof Write.Create create) {
-            return create(create, caller, session, now);
-        }
-        if (write instanceof Write.Delete delete) {
-            return delete(delete, caller, now);
-        }
-        if (write instanceof Write.SetData set) {
-            return setData(set, caller, now);
-        }
-        if (write instanceof Write.SetAcl set) {
-            return setAcl(set, caller);
-        }
-        if (write instanceof Write.Check check) {
-            return check(check, caller);
-        }
-        throw new TreeError(Errors.UNIMPLEMENTED);
+        return switch (write) {
+            case Write.Create create -> create(create, caller, session, now);
+            case Write.Delete delete -> delete(delete, caller, now);
+            case Write.SetData set -> setData(set, caller, now);
+            case Write.SetAcl set -> setAcl(set, caller);
+            case Write.Check check -> check(check, caller);
+            case Write.Multi _, Write.OpenSession _, Write.MoveSession _, Write.CloseSession _ ->
+                throw new TreeError(Errors.UNIMPLEMENTED);
+        };
     }
 
     private WriteOutcome create(Write.Create create, Caller caller, long session, WriteStamp now) {

@@ -62,36 +62,46 @@ public final class TreeCodec {
 
     private static void put(WireWriter out, Write write) {
         out.i64(write.opcode());
-        if (write instanceof Write.Create create) {
-            put(out, create.path());
-            put(out, create.data());
-            put(out, create.acl());
-            out.i64(create.flags());
-            out.i64(create.ttl());
-        } else if (write instanceof Write.Delete delete) {
-            put(out, delete.path());
-            out.i64(delete.version());
-        } else if (write instanceof Write.SetData set) {
-            put(out, set.path());
-            put(out, set.data());
-            out.i64(set.version());
-        } else if (write instanceof Write.SetAcl set) {
-            put(out, set.path());
-            put(out, set.acl());
-            out.i64(set.version());
-        } else if (write instanceof Write.Check check) {
-            put(out, check.path());
-            out.i64(check.version());
-        } else if (write instanceof Write.Multi multi) {
-            out.u32(multi.parts().size());
-            multi.parts().forEach(part -> put(out, part));
-        } else if (write instanceof Write.OpenSession open) {
-            out.u32(open.timeoutMillis());
-            out.bytes(open.key());
-        } else if (write instanceof Write.MoveSession move) {
-            out.u32(move.timeoutMillis());
-            out.bytes(move.key());
-            out.signature(move.proof());
+        switch (write) {
+            case Write.Create create -> {
+                put(out, create.path());
+                put(out, create.data());
+                put(out, create.acl());
+                out.i64(create.flags());
+                out.i64(create.ttl());
+            }
+            case Write.Delete delete -> {
+                put(out, delete.path());
+                out.i64(delete.version());
+            }
+            case Write.SetData set -> {
+                put(out, set.path());
+                put(out, set.data());
+                out.i64(set.version());
+            }
+            case Write.SetAcl set -> {
+                put(out, set.path());
+                put(out, set.acl());
+                out.i64(set.version());
+            }
+            case Write.Check check -> {
+                put(out, check.path());
+                out.i64(check.version());
+            }
+            case Write.Multi multi -> {
+                out.u32(multi.parts().size());
+                multi.parts().forEach(part -> put(out, part));
+            }
+            case Write.OpenSession open -> {
+                out.u32(open.timeoutMillis());
+                out.bytes(open.key());
+            }
+            case Write.MoveSession move -> {
+                out.u32(move.timeoutMillis());
+                out.bytes(move.key());
+                out.signature(move.proof());
+            }
+            case Write.CloseSession _ -> {}
         }
     }
 

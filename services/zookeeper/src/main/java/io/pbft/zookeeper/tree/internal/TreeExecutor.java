@@ -16,6 +16,7 @@ import io.pbft.zookeeper.tree.Write;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
+import java.util.function.Consumer;
 
 /** Executes the operations and queries of a {@link TreeMachine}. */
 public final class TreeExecutor implements StateMachine {
@@ -46,27 +47,24 @@ public final class TreeExecutor implements StateMachine {
 
     private Bytes execute(Operation operation, State state) {
         TreeRequest request = authorizeAndDecode(operation);
-        if (request instanceof TreeRequest.Writes writes) {
-            OperationExecution run = new OperationExecution(operation, state);
-            writes.writes().forEach(write -> run.write(write, writes.speaker()));
-            return run.commitAndEncodeResult(state, writes.speaker());
-        }
-        if (request instanceof TreeRequest.Part part) {
-            OperationExecution run = new OperationExecution(operation, state);
-            run.uploadOf(part.speaker()).add(part.part(), part.content());
-            return run.commitAndEncodeResult(state, part.speaker());
-        }
-        if (request instanceof TreeRequest.Whole whole) {
-            OperationExecution run = new OperationExecution(operation, state);
-            run.write(decodeUpload(run.uploadOf(whole.speaker()).assemble(whole.parts())), whole.speaker());
-            return run.commitAndEncodeResult(state, whole.speaker());
-        }
-        if (request instanceof TreeRequest.Beat beat) {
-            OperationExecution run = new OperationExecution(operation, state);
-            run.heartbeat(beat, expiresNodesOnceAMinute);
-            return run.commitAndEncodeResult(state, beat.speaker());
-        }
-        return read(request, state);
+        return switch (request) {
+            case TreeRequest.Writes(long speaker, List<TreeRequest.SessionWrite> writes) ->
+                change(operation, state, speaker, run -> writes.forEach(write -> run.write(write, speaker)));
+            case TreeRequest.Part(long speaker, int part, Bytes content) ->
+                change(operation, state, speaker, run -> run.uploadOf(speaker).add(part, content));
+            case TreeRequest.Whole(long speaker, int parts) ->
+                change(operation, state, speaker, run -> run.writeUpload(speaker, parts));
+            case TreeRequest.Beat beat ->
+                change(operation, state, beat.speaker(), run -> run.heartbeat(beat, expiresNodesOnceAMinute));
+            case TreeRequest.Entries _, TreeRequest.Log _ -> read(request, state);
+        };
+    }
+
+    private static Bytes change(
+            Operation operation, State state, long frontEndId, Consumer<OperationExecution> action) {
+        OperationExecution run = new OperationExecution(operation, state);
+        action.accept(run);
+        return run.commitAndEncodeResult(state, frontEndId);
     }
 
     @Override
@@ -82,27 +80,15 @@ public final class TreeExecutor implements StateMachine {
         return TreeRequest.decode(operation.payload());
     }
 
-    private static TreeRequest.SessionWrite decodeUpload(Bytes whole) {
-        if (whole.size() > TreeRequest.LARGE_BYTES_MAX) {
-            throw new IllegalArgumentException(
-                    "a write has at most " + TreeRequest.LARGE_BYTES_MAX + " bytes, not " + whole.size());
-        }
-        WireReader in = new WireReader(whole);
-        TreeRequest.SessionWrite write = TreeCodec.readSessionWrite(in);
-        in.requireEnd();
-        return write;
-    }
-
     private static Bytes read(TreeRequest request, StateView state) {
         TreeCounters counters =
                 state.get(Keys.COUNTERS).map(TreeCounters::decode).orElseGet(TreeCounters::new);
-        if (request instanceof TreeRequest.Entries entries) {
-            return page(state, counters, Bytes.EMPTY, entries.from());
-        }
-        if (request instanceof TreeRequest.Log log) {
-            return page(state, counters, Keys.LOG, Keys.log(log.block(), log.part()));
-        }
-        throw new IllegalArgumentException("this changes the tree, so it must be ordered");
+        return switch (request) {
+            case TreeRequest.Entries(Bytes from) -> page(state, counters, Bytes.EMPTY, from);
+            case TreeRequest.Log(long block, int part) -> page(state, counters, Keys.LOG, Keys.log(block, part));
+            case TreeRequest.Writes _, TreeRequest.Part _, TreeRequest.Whole _, TreeRequest.Beat _ ->
+                throw new IllegalArgumentException("this changes the tree, so it must be ordered");
+        };
     }
 
     /** Returns as many entries as fit into one result. Log entries are included only if {@code prefix} selects them. */
@@ -162,6 +148,18 @@ public final class TreeExecutor implements StateMachine {
                 throw new IllegalStateException("this front end has not been heard of lately");
             }
             return new Upload(stateBuffer, Keys.UPLOADS, frontEndId);
+        }
+
+        void writeUpload(long frontEndId, int parts) {
+            Bytes whole = uploadOf(frontEndId).assemble(parts);
+            if (whole.size() > TreeRequest.LARGE_BYTES_MAX) {
+                throw new IllegalArgumentException(
+                        "a write has at most " + TreeRequest.LARGE_BYTES_MAX + " bytes, not " + whole.size());
+            }
+            WireReader in = new WireReader(whole);
+            TreeRequest.SessionWrite write = TreeCodec.readSessionWrite(in);
+            in.requireEnd();
+            write(write, frontEndId);
         }
 
         void write(TreeRequest.SessionWrite write, long frontEndId) {
