@@ -115,48 +115,58 @@ public final class GuestMachine implements StateMachine {
     }
 
     private Bytes execute(GuestRequest request, Operation operation, State state) {
-        if (request instanceof GuestRequest.Step step) {
-            int space = operation.resultBytesMax()
-                    - StepResult.HEADER_BYTES
-                    - step.inputs().size() * SocketOutput.HEADER_BYTES;
-            if (space <= SocketOutput.HEADER_BYTES) {
-                return OVERSIZED_RESULT;
-            }
-            return supervisor(step.name(), operation, state)
-                    .step(step, Math.min(space, GuestLimits.STEP_BYTES_MAX))
-                    .encode();
-        } else if (request instanceof GuestRequest.Inspection inspection) {
-            return operation.resultBytesMax() < OVERSIZED_RESULT.size()
-                    ? OVERSIZED_RESULT
-                    : inspect(inspection, operation, state);
-        }
-        Permissions.requireCreator(operation);
-        return executeManagement(request, operation, state);
+        return switch (request) {
+            case GuestRequest.Step step -> step(step, operation, state);
+            case GuestRequest.Inspection inspection -> inspect(inspection, operation, state);
+            case GuestRequest.Management management -> manage(management, operation, state);
+        };
     }
 
-    private Bytes executeManagement(GuestRequest request, Operation operation, State state) {
+    private Bytes manage(GuestRequest.Management request, Operation operation, State state) {
+        Permissions.requireCreator(operation);
         Images images = new Images(state, operation.client());
-        if (request instanceof GuestRequest.AnnounceImage prepare) {
-            chargeOrReject(operation, state, BatchBudget.UPLOAD_ACCOUNT, "uploading images");
-            boolean complete = images.announceUpload(prepare, operation.timeMillis());
-            return FieldCodec.encode(out -> out.bool(complete));
-        } else if (request instanceof GuestRequest.UploadChunk upload) {
-            images.upload(upload);
-        } else if (request instanceof GuestRequest.Start start) {
-            return launchIfAllowed(operation, state, () -> start(start, operation, state, images));
-        } else if (request instanceof GuestRequest.Stop stop) {
-            Permissions.requireOwnerOrOperator(operation, GuestDefinition.of(state, stop.name()), stop.name());
-            supervisor(stop.name(), operation, state).stop();
-        } else if (request instanceof GuestRequest.Restart restart) {
-            GuestDefinition old = requireOwnedGuest(restart.name(), operation, state);
-            return launchIfAllowed(operation, state, () -> restart(restart, old, operation, state, images));
-        } else if (request instanceof GuestRequest.Remove remove) {
-            remove(remove.name(), operation, state);
-        } else {
-            boolean more = collectGarbage(operation, state, images);
-            return FieldCodec.encode(out -> out.bool(more));
+        return switch (request) {
+            case GuestRequest.AnnounceImage announce -> {
+                chargeOrReject(operation, state, BatchBudget.UPLOAD_ACCOUNT, "uploading images");
+                yield encodeFlag(images.announceUpload(announce, operation.timeMillis()));
+            }
+            case GuestRequest.UploadChunk upload -> {
+                images.upload(upload);
+                yield Bytes.EMPTY;
+            }
+            case GuestRequest.Start start ->
+                launchIfAllowed(operation, state, () -> start(start, operation, state, images));
+            case GuestRequest.Stop(String name) -> {
+                Permissions.requireOwnerOrOperator(operation, GuestDefinition.of(state, name), name);
+                supervisor(name, operation, state).stop();
+                yield Bytes.EMPTY;
+            }
+            case GuestRequest.Restart restart -> {
+                GuestDefinition old = requireOwnedGuest(restart.name(), operation, state);
+                yield launchIfAllowed(operation, state, () -> restart(restart, old, operation, state, images));
+            }
+            case GuestRequest.Remove(String name) -> {
+                remove(name, operation, state);
+                yield Bytes.EMPTY;
+            }
+            case GuestRequest.CollectGarbage _ -> encodeFlag(collectGarbage(operation, state, images));
+        };
+    }
+
+    private Bytes step(GuestRequest.Step step, Operation operation, State state) {
+        int space = operation.resultBytesMax()
+                - StepResult.HEADER_BYTES
+                - step.inputs().size() * SocketOutput.HEADER_BYTES;
+        if (space <= SocketOutput.HEADER_BYTES) {
+            return OVERSIZED_RESULT;
         }
-        return Bytes.EMPTY;
+        return supervisor(step.name(), operation, state)
+                .step(step, Math.min(space, GuestLimits.STEP_BYTES_MAX))
+                .encode();
+    }
+
+    private static Bytes encodeFlag(boolean flag) {
+        return FieldCodec.encode(out -> out.bool(flag));
     }
 
     private static boolean collectGarbage(Operation operation, State state, Images images) {
@@ -178,23 +188,29 @@ public final class GuestMachine implements StateMachine {
     }
 
     private Bytes inspect(GuestRequest.Inspection request, Operation operation, State state) {
-        chargeOrReject(operation, state, BatchBudget.INSPECTION_ACCOUNT, "inspecting guests");
-        if (request instanceof GuestRequest.Status status) {
-            return supervisor(status.name(), operation, state).status().encode();
-        } else if (request instanceof GuestRequest.ReadLog log) {
-            requireOwnedGuest(log.name(), operation, state);
-            return Bytes.wrap(supervisor(log.name(), operation, state).guest().log());
-        } else if (request instanceof GuestRequest.ReadFile read) {
-            requireOwnedGuest(read.name(), operation, state);
-            byte[] content = supervisor(read.name(), operation, state)
-                    .guest()
-                    .readFile(read.path(), read.position(), GuestLimits.STEP_BYTES_MAX);
-            return FieldCodec.encode(out -> {
-                out.bool(content != null);
-                out.bytes(content == null ? Bytes.EMPTY : Bytes.wrap(content));
-            });
+        if (operation.resultBytesMax() < OVERSIZED_RESULT.size()) {
+            return OVERSIZED_RESULT;
         }
-        return FieldCodec.encode(out -> FieldCodec.putStrings(out, GuestDefinition.names(state)));
+        chargeOrReject(operation, state, BatchBudget.INSPECTION_ACCOUNT, "inspecting guests");
+        return switch (request) {
+            case GuestRequest.ListGuests _ ->
+                FieldCodec.encode(out -> FieldCodec.putStrings(out, GuestDefinition.names(state)));
+            case GuestRequest.Status(String name) ->
+                supervisor(name, operation, state).status().encode();
+            case GuestRequest.ReadLog(String name) -> {
+                requireOwnedGuest(name, operation, state);
+                yield Bytes.wrap(supervisor(name, operation, state).guest().log());
+            }
+            case GuestRequest.ReadFile(String name, String path, long position) -> {
+                requireOwnedGuest(name, operation, state);
+                byte[] content =
+                        supervisor(name, operation, state).guest().readFile(path, position, GuestLimits.STEP_BYTES_MAX);
+                yield FieldCodec.encode(out -> {
+                    out.bool(content != null);
+                    out.bytes(content == null ? Bytes.EMPTY : Bytes.wrap(content));
+                });
+            }
+        };
     }
 
     /** Runs a start or restart if its snapshot is allowed, and returns whether it did. */
@@ -203,7 +219,7 @@ public final class GuestMachine implements StateMachine {
         if (open) {
             action.run();
         }
-        return FieldCodec.encode(out -> out.bool(open));
+        return encodeFlag(open);
     }
 
     private void restart(

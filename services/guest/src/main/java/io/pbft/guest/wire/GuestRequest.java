@@ -21,8 +21,11 @@ public sealed interface GuestRequest {
         return FieldCodec.encode(this::put);
     }
 
+    /** A request that manages images or guests. It requires the permission to create guests. */
+    sealed interface Management extends GuestRequest {}
+
     /** Announces an upload. The result is a flag that is set if the caller has already uploaded the whole image. */
-    record AnnounceImage(Digest image, int chunks) implements GuestRequest {
+    record AnnounceImage(Digest image, int chunks) implements Management {
         public AnnounceImage {
             if (chunks < 1) {
                 throw new IllegalArgumentException("An image has at least one chunk");
@@ -38,7 +41,7 @@ public sealed interface GuestRequest {
     }
 
     /** Stores one chunk of an announced image. Chunks may arrive in any order. */
-    record UploadChunk(Digest image, int index, Bytes chunk) implements GuestRequest {
+    record UploadChunk(Digest image, int index, Bytes chunk) implements Management {
         @Override
         public void put(WireWriter out) {
             out.u8(1);
@@ -52,7 +55,7 @@ public sealed interface GuestRequest {
      * Creates a guest that the caller owns. The result is a flag. If it is not set, a rate limit has prevented the start,
      * and the request should be sent again.
      */
-    record Start(String name, LaunchSpec launch) implements GuestRequest {
+    record Start(String name, LaunchSpec launch) implements Management {
         @Override
         public void put(WireWriter out) {
             putCodeAndName(out, 2, name);
@@ -124,7 +127,7 @@ public sealed interface GuestRequest {
     }
 
     /** Sends SIGTERM and disables automatic restarts. Only for the owner and client 0. */
-    record Stop(String name) implements GuestRequest {
+    record Stop(String name) implements Management {
         @Override
         public void put(WireWriter out) {
             putCodeAndName(out, 4, name);
@@ -135,7 +138,7 @@ public sealed interface GuestRequest {
      * Replaces the process without warning. It loses its memory and keeps its writable files. Only for the owner. The
      * result is the same flag as for {@link Start}.
      */
-    record Restart(String name, LaunchSpec changes) implements GuestRequest {
+    record Restart(String name, LaunchSpec changes) implements Management {
         @Override
         public void put(WireWriter out) {
             putCodeAndName(out, 5, name);
@@ -144,7 +147,7 @@ public sealed interface GuestRequest {
     }
 
     /** Deletes a guest immediately. Only for the owner and client 0. */
-    record Remove(String name) implements GuestRequest {
+    record Remove(String name) implements Management {
         @Override
         public void put(WireWriter out) {
             putCodeAndName(out, 6, name);
@@ -152,7 +155,7 @@ public sealed interface GuestRequest {
     }
 
     /** Frees some of the space of removed guests and images. The result is a flag that is set if more remains. */
-    record CollectGarbage() implements GuestRequest {
+    record CollectGarbage() implements Management {
         @Override
         public void put(WireWriter out) {
             out.u8(7);
