@@ -175,30 +175,29 @@ public record DecodedOperation(
 
     private static String keyValueText(KvOperation operation) {
         String key = Literal.of(operation.covers());
-        if (operation instanceof KvOperation.Put put) {
-            return "put " + key + " " + Literal.of(put.value());
-        } else if (operation instanceof KvOperation.CompareAndSet cas) {
-            return "cas " + key + " " + cas.expected().map(Literal::of).orElse("(absent)") + " "
-                    + Literal.of(cas.value());
-        } else if (operation instanceof KvOperation.Increment increment) {
-            return "incr " + key + " " + increment.by();
-        } else if (operation instanceof KvOperation.Scan scan) {
-            return "scan " + key
-                    + scan.after().map(after -> " after " + Literal.of(after)).orElse("") + " limit " + scan.limit();
-        }
-        return (operation instanceof KvOperation.Get ? "get " : "delete ") + key;
+        return switch (operation) {
+            case KvOperation.Get _ -> "get " + key;
+            case KvOperation.Delete _ -> "delete " + key;
+            case KvOperation.Put put -> "put " + key + " " + Literal.of(put.value());
+            case KvOperation.CompareAndSet cas ->
+                "cas " + key + " " + cas.expected().map(Literal::of).orElse("(absent)") + " " + Literal.of(cas.value());
+            case KvOperation.Increment increment -> "incr " + key + " " + increment.by();
+            case KvOperation.Scan scan ->
+                "scan " + key
+                        + scan.after()
+                                .map(after -> " after " + Literal.of(after))
+                                .orElse("") + " limit " + scan.limit();
+        };
     }
 
     private static String keyValueResult(KvResult result) {
-        if (result instanceof KvResult.Value found) {
-            return found.value().map(Literal::of).orElse("absent");
-        } else if (result instanceof KvResult.Deleted deleted) {
-            return deleted.existed() ? "deleted" : "there was none";
-        } else if (result instanceof KvResult.Swapped swapped) {
-            return swapped.done() ? "swapped" : "not swapped";
-        } else if (result instanceof KvResult.Incremented incremented) {
-            return Long.toString(incremented.value());
-        }
-        return result instanceof KvResult.Entries ? RecordText.COMPLETE.of(result) : "done";
+        return switch (result) {
+            case KvResult.Done _ -> "done";
+            case KvResult.Value(var value) -> value.map(Literal::of).orElse("absent");
+            case KvResult.Deleted(boolean existed) -> existed ? "deleted" : "there was none";
+            case KvResult.Swapped(boolean done) -> done ? "swapped" : "not swapped";
+            case KvResult.Incremented(long value) -> Long.toString(value);
+            case KvResult.Entries entries -> RecordText.COMPLETE.of(entries);
+        };
     }
 }

@@ -62,17 +62,15 @@ final class FrontEndOperations {
     }
 
     private static Stream<KeyRange> keys(Kv.RequestOp request) {
-        if (request instanceof Kv.PutRequest put) {
-            return Stream.of(DecodedOperation.only(put.key()));
-        } else if (request instanceof Kv.RangeRequest range) {
-            return Stream.of(KeyRange.of(range.key(), range.rangeEnd()));
-        } else if (request instanceof Kv.DeleteRangeRequest delete) {
-            return Stream.of(KeyRange.of(delete.key(), delete.rangeEnd()));
-        }
-        Kv.TxnRequest txn = (Kv.TxnRequest) request;
-        return Stream.concat(
-                txn.compare().stream().map(compare -> KeyRange.of(compare.key(), compare.rangeEnd())),
-                Stream.concat(txn.success().stream(), txn.failure().stream()).flatMap(FrontEndOperations::keys));
+        return switch (request) {
+            case Kv.PutRequest put -> Stream.of(DecodedOperation.only(put.key()));
+            case Kv.RangeRequest range -> Stream.of(KeyRange.of(range.key(), range.rangeEnd()));
+            case Kv.DeleteRangeRequest delete -> Stream.of(KeyRange.of(delete.key(), delete.rangeEnd()));
+            case Kv.TxnRequest(var compares, var success, var failure) ->
+                Stream.concat(
+                        compares.stream().map(compare -> KeyRange.of(compare.key(), compare.rangeEnd())),
+                        Stream.concat(success.stream(), failure.stream()).flatMap(FrontEndOperations::keys));
+        };
     }
 
     static DecodedOperation zookeeper(Bytes bytes) {
@@ -91,19 +89,14 @@ final class FrontEndOperations {
     }
 
     private static Stream<String> paths(Write write) {
-        if (write instanceof Write.Create create) {
-            return Stream.of(create.path());
-        } else if (write instanceof Write.Delete delete) {
-            return Stream.of(delete.path());
-        } else if (write instanceof Write.SetData set) {
-            return Stream.of(set.path());
-        } else if (write instanceof Write.SetAcl set) {
-            return Stream.of(set.path());
-        } else if (write instanceof Write.Check check) {
-            return Stream.of(check.path());
-        }
-        return write instanceof Write.Multi multi
-                ? multi.parts().stream().flatMap(FrontEndOperations::paths)
-                : Stream.empty();
+        return switch (write) {
+            case Write.Create create -> Stream.of(create.path());
+            case Write.Delete delete -> Stream.of(delete.path());
+            case Write.SetData set -> Stream.of(set.path());
+            case Write.SetAcl set -> Stream.of(set.path());
+            case Write.Check check -> Stream.of(check.path());
+            case Write.Multi multi -> multi.parts().stream().flatMap(FrontEndOperations::paths);
+            case Write.OpenSession _, Write.MoveSession _, Write.CloseSession _ -> Stream.empty();
+        };
     }
 }

@@ -45,19 +45,21 @@ final class ProofCheck {
         document.put("valid", true);
         lines.add("The proof is valid.");
         describeHead("head", "Head", proof.head());
-        if (proof instanceof LedgerProof.Inclusion inclusion) {
-            describe(inclusion);
-        } else if (proof instanceof LedgerProof.Key key) {
-            describeKey(ProvenKey.of(key), key.path().key());
-        } else if (proof instanceof LedgerProof.Consistency consistency) {
-            document.put("kind", "consistency");
-            describeHead("older", "Older head", consistency.older());
-            lines.add("The ledger at the head starts with all entries of the older head.");
-        } else if (proof instanceof LedgerProof.Fork fork) {
-            document.put("kind", "fork");
-            describeHead("other", "Other head", fork.shorter());
-            lines.add("The ledger has forked: both heads are certified, but no single history has both.");
-            return new VerificationResult(true, lines, document);
+        switch (proof) {
+            case LedgerProof.Inclusion inclusion -> describe(inclusion);
+            case LedgerProof.Key key ->
+                describeKey(ProvenKey.of(key), key.path().key());
+            case LedgerProof.Consistency consistency -> {
+                document.put("kind", "consistency");
+                describeHead("older", "Older head", consistency.older());
+                lines.add("The ledger at the head starts with all entries of the older head.");
+            }
+            case LedgerProof.Fork fork -> {
+                document.put("kind", "fork");
+                describeHead("other", "Other head", fork.shorter());
+                lines.add("The ledger has forked: both heads are certified, but no single history has both.");
+                return new VerificationResult(true, lines, document);
+            }
         }
         if (mayBeOld) {
             lines.add("The head may be outdated. To check it against a recent one, use --head.");
