@@ -10,6 +10,8 @@ import io.pbft.replica.recovery.ExecutedBatches;
 import io.pbft.replica.server.ReplicaFolder;
 import io.pbft.replica.server.ServerOptions;
 import io.pbft.replica.server.admin.RecentEvents;
+import io.pbft.replica.server.config.JarServices;
+import io.pbft.replica.server.config.JavaReleaseRecord;
 import io.pbft.replica.server.disk.ExecutedBatchesFile;
 import io.pbft.replica.server.net.Inbox;
 import io.pbft.replica.server.net.MessageCounters;
@@ -41,6 +43,7 @@ final class EraContext {
 
     final LocalStatus localStatus;
     final ServiceReporter services;
+    final JavaReleaseRecord javaRelease;
     final ServiceWatchdog watchdog;
     final BatchStopwatch stopwatch = new BatchStopwatch(System::nanoTime);
 
@@ -59,13 +62,14 @@ final class EraContext {
             ClusterConfig cluster,
             ReplicaFolder directory,
             ServerOptions options,
-            ServiceReporter services,
+            JarServices services,
             Supplier<ReplicaDriver> driver) {
         this.id = id;
         this.cluster = cluster;
         this.directory = directory;
         this.options = options;
-        this.services = services;
+        this.services = new ServiceReporter(services);
+        this.javaRelease = new JavaReleaseRecord(directory, services);
         this.driver = driver;
         this.resources = new OpenResources(id);
         this.watchdog = resources.add(new ServiceWatchdog(id, this::syncExecutedBatches));

@@ -21,7 +21,6 @@ import io.pbft.replica.core.ReplicaReport;
 import io.pbft.replica.driver.DriverListener;
 import io.pbft.replica.driver.OperationFailure;
 import io.pbft.replica.driver.Stage;
-import io.pbft.replica.server.config.JavaReleaseRecord;
 import io.pbft.replica.server.disk.EvidenceStore;
 import io.pbft.replica.server.files.EraStore;
 import io.pbft.replica.server.net.ConnectionFlow;
@@ -49,7 +48,6 @@ final class EraListener implements DriverListener {
     private final Supplier<EraMonitoring> monitoring;
     private final Consumer<Link> eraEndHandler;
     private final FailureLog failureLog;
-    private final JavaReleaseRecord javaRelease;
     private final BiPredicate<Effect.Execute, OptionalLong> executionRecorder;
     private final Consumer<Throwable> haltRecorder = this::recordAndLogHalt;
     private final Consumer<Throwable> haltHandlerStarter = this::startHaltHandler;
@@ -65,7 +63,6 @@ final class EraListener implements DriverListener {
             EraNetwork network,
             TransportOutbox outbox,
             JarVersionCheck jarCheck,
-            JavaReleaseRecord javaRelease,
             PrimaryHandover primaryHandover,
             Supplier<EraMonitoring> monitoring,
             Consumer<Link> eraEndHandler) {
@@ -76,7 +73,6 @@ final class EraListener implements DriverListener {
         this.network = network;
         this.outbox = outbox;
         this.jarCheck = jarCheck;
-        this.javaRelease = javaRelease;
         this.primaryHandover = primaryHandover;
         this.monitoring = monitoring;
         this.eraEndHandler = eraEndHandler;
@@ -172,7 +168,7 @@ final class EraListener implements DriverListener {
     @Override
     public void onVersionsMayHaveChanged() {
         context.services.readVersions(eraStorage.openStores().store().state());
-        javaRelease.update(context.driver().jars());
+        context.javaRelease.update(context.driver().jars());
     }
 
     @Override

@@ -29,7 +29,6 @@ import io.pbft.replica.server.admin.AdminEndpoint;
 import io.pbft.replica.server.admin.RecentEvents;
 import io.pbft.replica.server.config.EmbeddedServices;
 import io.pbft.replica.server.config.JarServices;
-import io.pbft.replica.server.config.JavaReleaseRecord;
 import io.pbft.replica.server.config.PeerConfigTracker;
 import io.pbft.replica.server.config.PeerJars;
 import io.pbft.replica.server.disk.ExecutedBatchesFile;
@@ -42,7 +41,6 @@ import io.pbft.replica.server.net.ReplicaIdentity;
 import io.pbft.replica.server.net.TransportOutbox;
 import io.pbft.replica.server.status.ClusterMonitor;
 import io.pbft.replica.server.status.Readiness;
-import io.pbft.replica.server.status.ServiceReporter;
 import io.pbft.transport.Lane;
 import io.pbft.transport.Transport;
 import java.net.InetSocketAddress;
@@ -87,7 +85,7 @@ public final class EraServer implements AutoCloseable {
             Consumer<ClusterConfig> next,
             Consumer<ClusterConfig> missed) {
         JarServices services = JarServices.of(stateMachine);
-        this.context = new EraContext(id, cluster, folder, options, new ServiceReporter(services), this::driver);
+        this.context = new EraContext(id, cluster, folder, options, services, this::driver);
         this.primaryHandover = new PrimaryHandover(context.inbox);
         EraStore eras = new EraStore(folder);
         try {
@@ -125,16 +123,7 @@ public final class EraServer implements AutoCloseable {
                     new TransportOutbox(id, cluster.era().members(), TransportOutbox.Sender.of(transport));
             Consumer<Link> onEnd = proof -> endEra(proof, eras, missedEras, next);
             EraListener listener = new EraListener(
-                    context,
-                    recovered,
-                    eraStorage,
-                    network,
-                    outbox,
-                    jars,
-                    new JavaReleaseRecord(folder, stateMachine),
-                    primaryHandover,
-                    this::monitoring,
-                    onEnd);
+                    context, recovered, eraStorage, network, outbox, jars, primaryHandover, this::monitoring, onEnd);
             EraCore.StartParameters start = new EraCore.StartParameters(
                     config, sealer(scheme, privateKey), services.machine(), disk, recovered);
             this.core = new EraCore(context, start, network, outbox, replies, listener, this::monitoring);
