@@ -3,9 +3,8 @@
 module io.pbft.checkpoint {
     requires transitive io.pbft.service;
     requires jdk.unsupported;
-    // lmdbjava and jffi declare no module names, so these names are derived from their jar files. Each pbft release
-    // specifies the versions that it supports.
-    requires jffi;
+    // lmdbjava declares no module name, so this name is derived from its jar file. Each pbft release specifies the
+    // version that it supports.
     requires lmdbjava;
     // jnr-ffi calls native code and does not declare its own module dependencies.
     requires org.jnrproject.ffi;

@@ -30,7 +30,7 @@ import org.junit.jupiter.params.provider.MethodSource;
 @Timeout(180)
 class ModulePathTest {
     /** Lists the modules that call native code. Java 24 and later print a warning without this flag. */
-    private static final String NATIVE = "--enable-native-access=jffi,io.netty.common";
+    private static final String NATIVE = "--enable-native-access=io.pbft.checkpoint,jffi,io.netty.common";
 
     private static final Pattern FOR_TESTS = Pattern.compile(".*(test-classes|simulator|pbft-testing|zookeeper).*");
     private static final Pattern TEST_CLASSES = Pattern.compile(".*test-classes.*");

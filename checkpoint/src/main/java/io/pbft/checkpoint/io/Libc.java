@@ -1,37 +1,45 @@
 package io.pbft.checkpoint.io;
 
-import com.kenai.jffi.ArrayFlags;
-import com.kenai.jffi.Function;
-import com.kenai.jffi.HeapInvocationBuffer;
-import com.kenai.jffi.Invoker;
-import com.kenai.jffi.LastError;
-import com.kenai.jffi.Library;
-import com.kenai.jffi.Type;
+import static java.lang.foreign.ValueLayout.JAVA_BYTE;
+import static java.lang.foreign.ValueLayout.JAVA_INT;
+import static java.lang.foreign.ValueLayout.JAVA_LONG;
+
 import java.io.IOException;
+import java.lang.foreign.Arena;
+import java.lang.foreign.FunctionDescriptor;
+import java.lang.foreign.Linker;
+import java.lang.foreign.MemoryLayout.PathElement;
+import java.lang.foreign.MemorySegment;
+import java.lang.foreign.StructLayout;
+import java.lang.invoke.MethodHandle;
 import java.nio.charset.Charset;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.util.Arrays;
-import org.slf4j.Logger;
+import java.util.Set;
 import org.slf4j.LoggerFactory;
 
 /**
- * Calls functions of the C library on a 64-bit platform, through the native binding that LMDB also uses. The JDK exposes
- * neither error numbers nor file attributes, and its error messages depend on the locale. Thread-safe.
+ * Calls functions of the C library on a 64-bit platform. The JDK exposes neither error numbers nor file attributes, and its
+ * error messages depend on the locale. The first call in a process takes about a tenth of a second. Thread-safe.
  */
 public final class Libc {
-    private static final Logger LOG = LoggerFactory.getLogger(Libc.class);
-
-    /** The result of every call if the binding cannot be loaded. It is no negated error number. */
+    /** The result of a call if the function is missing or the JVM denies native access. It is no negated error number. */
     static final int UNAVAILABLE = Integer.MIN_VALUE;
 
-    private Libc() {}
+    /**
+     * All functions share this signature, because the JDK generates code for each signature. Integers and pointers occupy
+     * the same registers, and a function ignores the registers beyond its parameters.
+     */
+    private static final FunctionDescriptor SIGNATURE =
+            FunctionDescriptor.of(JAVA_INT, JAVA_LONG, JAVA_LONG, JAVA_LONG, JAVA_LONG, JAVA_LONG);
 
-    /** Must precede the first use of the binding in this process. */
-    public static void configureBinding() {
-        // The JVM warns about jffi's use of Unsafe.
-        System.getProperties().putIfAbsent("jffi.unsafe.disabled", "true");
-    }
+    /** These functions have two fixed parameters. Some platforms pass the further arguments differently. */
+    private static final Set<String> VARIADIC = Set.of("open", "ioctl");
+
+    private static final StructLayout CALL_STATE = Linker.Option.captureStateLayout();
+    private static final long ERRNO_OFFSET = CALL_STATE.byteOffset(PathElement.groupElement("errno"));
+
+    private Libc() {}
 
     /** Returns whether the owner of a file is known to differ from the user of this process. */
     public static boolean belongsToOtherUser(Path file) throws IOException {
@@ -39,49 +47,58 @@ public final class Libc {
         return user != UNAVAILABLE && !Files.getAttribute(file, "unix:uid").equals(user);
     }
 
+    /** Returns whether a file descriptor refers to a terminal, or {@code ifUnknown} if the C library is unavailable. */
+    public static boolean isTerminal(int descriptor, boolean ifUnknown) {
+        int result = call("isatty", descriptor);
+        return result == UNAVAILABLE ? ifUnknown : result == 1;
+    }
+
     /**
      * Calls a function that returns -1 on failure, and returns its result or the negated error number.
      *
-     * @param arguments numbers, paths, and byte arrays that the function may read and write
+     * @param arguments at most five numbers, paths, and byte arrays that the function may read and write
      */
     static int call(String name, Object... arguments) {
-        configureBinding();
-        int[] result = {UNAVAILABLE};
-        // An interrupt of the thread that loads the binding would make it unusable for the life of the process.
-        Thread thread = new Thread(
-                () -> {
-                    try {
-                        result[0] = invoke(name, arguments);
-                    } catch (LinkageError e) {
-                        LOG.debug("Cannot call {}", name, e);
-                    }
-                },
-                "pbft-system-call");
-        thread.start();
-        Threads.joinUninterruptibly(thread);
-        return result[0];
+        try (Arena arena = Arena.ofConfined()) {
+            long[] words = new long[SIGNATURE.argumentLayouts().size()];
+            MemorySegment[] copies = new MemorySegment[arguments.length];
+            for (int i = 0; i < arguments.length; i++) {
+                if (arguments[i] instanceof Number number) {
+                    words[i] = number.longValue();
+                } else {
+                    byte[] bytes = arguments[i] instanceof Path path ? encode(path) : (byte[]) arguments[i];
+                    copies[i] = arena.allocateFrom(JAVA_BYTE, bytes);
+                    words[i] = copies[i].address();
+                }
+            }
+            int result = invoke(name, arena.allocate(CALL_STATE), words);
+            for (int i = 0; i < arguments.length; i++) {
+                if (arguments[i] instanceof byte[] bytes) {
+                    MemorySegment.ofArray(bytes).copyFrom(copies[i]);
+                }
+            }
+            return result;
+        }
     }
 
-    private static int invoke(String name, Object... arguments) {
-        long address = Library.getDefault().getSymbolAddress(name);
-        if (address == 0) {
+    @SuppressWarnings("restricted")
+    private static int invoke(String name, MemorySegment state, long[] words) {
+        try {
+            Linker linker = Linker.nativeLinker();
+            MemorySegment function = linker.defaultLookup().findOrThrow(name);
+            Linker.Option errno = Linker.Option.captureCallState("errno");
+            // The linker caches these handles.
+            MethodHandle handle = VARIADIC.contains(name)
+                    ? linker.downcallHandle(SIGNATURE, errno, Linker.Option.firstVariadicArg(2))
+                    : linker.downcallHandle(SIGNATURE, errno);
+            int result = (int) handle.invokeExact(function, state, words[0], words[1], words[2], words[3], words[4]);
+            return result == -1 ? -state.get(JAVA_INT, ERRNO_OFFSET) : result;
+        } catch (VirtualMachineError e) {
+            throw e;
+        } catch (Throwable e) {
+            LoggerFactory.getLogger(Libc.class).debug("Cannot call {}", name, e);
             return UNAVAILABLE;
         }
-        Type[] types = Arrays.stream(arguments)
-                .map(argument -> argument instanceof Number ? Type.SINT64 : Type.POINTER)
-                .toArray(Type[]::new);
-        Function function = new Function(address, Type.SINT32, types);
-        HeapInvocationBuffer buffer = new HeapInvocationBuffer(function);
-        for (Object argument : arguments) {
-            if (argument instanceof Number number) {
-                buffer.putLong(number.longValue());
-            } else {
-                byte[] bytes = argument instanceof Path path ? encode(path) : (byte[]) argument;
-                buffer.putArray(bytes, 0, bytes.length, ArrayFlags.IN | ArrayFlags.OUT);
-            }
-        }
-        int result = Invoker.getInstance().invokeInt(function, buffer);
-        return result == -1 ? -LastError.getInstance().get() : result;
     }
 
     private static byte[] encode(Path path) {

@@ -7,7 +7,6 @@ import io.pbft.checkpoint.io.DirectoryLock;
 import io.pbft.checkpoint.io.FailedWrites;
 import io.pbft.checkpoint.io.FullDiskDetector;
 import io.pbft.checkpoint.io.IntegrityCheckReader;
-import io.pbft.checkpoint.io.Libc;
 import io.pbft.checkpoint.io.PageCache;
 import io.pbft.checkpoint.io.UninterruptibleFile;
 import io.pbft.crypto.Bytes;
@@ -61,10 +60,6 @@ public final class LmdbEnvironment implements AutoCloseable {
      * the growth until the read transaction starts, because a transaction never sees pages that are added later.
      */
     private static final long READER_HEADROOM_BYTES = 4L << 30;
-
-    static {
-        Libc.configureBinding();
-    }
 
     private final Path directory;
     private final String displayName;

@@ -40,6 +40,8 @@ final class LmdbLibrary {
     }
 
     private static @Nullable String load() {
+        // The JVM warns about jffi's use of Unsafe.
+        System.getProperties().putIfAbsent("jffi.unsafe.disabled", "true");
         Loader loader = new Loader();
         Thread thread = new Thread(loader, "pbft-lmdb");
         thread.start();
