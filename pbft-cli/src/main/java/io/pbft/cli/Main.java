@@ -96,7 +96,7 @@ public final class Main {
         boolean help = parsed.asCommandLineList().stream().anyMatch(CommandLine::isUsageHelpRequested);
         if (!help
                 && parsed.commandSpec().commandLine().getOut() instanceof StandardOutput out
-                && TerminalText.isTerminal()) {
+                && TerminalText.mayBeTerminal()) {
             out.escapeControlCharacters();
         }
     }

@@ -98,8 +98,7 @@ public final class CallCommand implements Callable<Integer> {
         if (options.json()) {
             out.println(Payloads.toLine(document));
         } else if (answer.kind() == Answer.Kind.EXECUTED) {
-            String result = output.encode(answer.reply().orElseThrow().result());
-            out.println(TerminalText.isTerminal() ? TerminalText.escapeMultiline(result) : result);
+            out.println(output.encode(answer.reply().orElseThrow().result()));
         }
         out.flush();
         explain(answer).ifPresent(problem -> err.println("pbft: " + problem));

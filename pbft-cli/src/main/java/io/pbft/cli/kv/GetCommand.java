@@ -10,7 +10,6 @@ import io.pbft.protocol.kv.KvOperation;
 import io.pbft.protocol.kv.KvResult;
 import io.pbft.support.CliException;
 import io.pbft.support.Exit;
-import io.pbft.support.text.TerminalText;
 import java.io.IOException;
 import java.io.PrintWriter;
 import java.nio.file.Path;
@@ -81,8 +80,7 @@ public final class GetCommand extends KvCommand {
             return Exit.OK;
         }
         encodingOptions().putEncoded(document, "value", value);
-        String words = encodingOptions().encoding().encode(value);
-        out.println(TerminalText.isTerminal() ? TerminalText.escapeMultiline(words) : words);
+        out.println(encodingOptions().encoding().encode(value));
         return Exit.OK;
     }
 

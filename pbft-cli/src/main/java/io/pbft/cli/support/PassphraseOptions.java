@@ -48,7 +48,9 @@ public final class PassphraseOptions {
      * @param ownsProcess whether the command may use the terminal
      */
     public int run(boolean ownsProcess, IntSupplier command) {
-        boolean interactive = ownsProcess && TerminalText.isInteractive();
+        // Every command gets here, so the check must be fast. If a device is no terminal, stty fails at the first
+        // question.
+        boolean interactive = ownsProcess && TerminalText.mayBeInteractive();
         if (ask && (file != null || !interactive)) {
             throw CliException.usage(
                     "--ask-passphrase needs a terminal, and cannot be combined with --passphrase-file");

@@ -32,14 +32,17 @@ class TerminalDetectionTest {
         "probe </dev/null, true, false",
         "probe >file, false, true",
         "probe | cat, false, true",
-        "probe 2>/dev/null, true, false"
+        "probe 2>/dev/null, true, false",
+        "probe </dev/zero >/dev/zero, false, false",
+        "probe --illegal-native-access=deny, true, true",
+        "echo | probe --illegal-native-access=deny >/dev/null, false, false"
     })
-    void eachStreamIsCheckedSeparately(String command, boolean escapes, boolean asks, @TempDir Path dir)
+    void eachStreamIsCheckedSeparately(String command, boolean terminal, boolean asks, @TempDir Path dir)
             throws Exception {
         assumeTrue(Files.isExecutable(Path.of("/usr/bin/script")));
         Files.writeString(
                 dir.resolve("run.sh"),
-                "probe() { '%s/bin/java' -cp '%s' '%s'; }; %s"
+                "probe() { '%s/bin/java' \"$@\" -cp '%s' '%s'; }; %s"
                         .formatted(
                                 System.getProperty("java.home"),
                                 System.getProperty("java.class.path"),
@@ -49,6 +52,6 @@ class TerminalDetectionTest {
                 PbftProcess.shell("cd '" + dir + "' && script -qec 'sh run.sh' /dev/null </dev/null")) {
             assertThat(process.result().exit()).isZero();
         }
-        assertThat(dir.resolve("result")).hasContent(escapes + " " + asks);
+        assertThat(dir.resolve("result")).hasContent(terminal + " " + asks);
     }
 }

@@ -1,5 +1,6 @@
 package io.pbft.support.text;
 
+import io.pbft.checkpoint.io.Libc;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -59,26 +60,36 @@ public final class TerminalText {
 
     /** Whether standard output is a terminal. */
     public static boolean isTerminal() {
-        return isTerminal(1);
+        return mayBeTerminal() && Libc.isTerminal(1, true);
     }
 
     /** Whether a user can read a question on standard error and answer it on standard input. */
     public static boolean isInteractive() {
-        return isTerminal(0) && isTerminal(2);
+        return mayBeInteractive() && Libc.isTerminal(0, true) && Libc.isTerminal(2, true);
+    }
+
+    /** Like {@link #isTerminal}, but also accepts other devices. It avoids the slow first call of the C library. */
+    public static boolean mayBeTerminal() {
+        return mayBeTerminal(1);
+    }
+
+    /** Like {@link #isInteractive}, but also accepts other devices. It avoids the slow first call of the C library. */
+    public static boolean mayBeInteractive() {
+        return mayBeTerminal(0) && mayBeTerminal(2);
     }
 
     /**
-     * Treats every character device except {@code /dev/null} as a terminal. {@link System#console} does not suffice,
-     * because it is absent if either input or output is redirected, as in {@code xargs pbft get}.
+     * Accepts every character device except {@code /dev/null}. {@link System#console} does not suffice, because it is
+     * absent if either input or output is redirected, as in {@code xargs pbft get}.
      */
-    private static boolean isTerminal(int descriptor) {
+    private static boolean mayBeTerminal(int descriptor) {
         try {
             Map<String, Object> file = Files.readAttributes(Path.of("/dev/fd/" + descriptor), "unix:mode,rdev");
             return file.get("mode") instanceof Integer mode
                     && (mode & FILE_TYPE_BITS) == CHARACTER_DEVICE
                     && !Files.getAttribute(Path.of("/dev/null"), "unix:rdev").equals(file.get("rdev"));
         } catch (IOException | UnsupportedOperationException e) {
-            return false;
+            return Libc.isTerminal(descriptor, false);
         }
     }
 }
