@@ -49,7 +49,7 @@ final class TlsProviders {
         } catch (GeneralSecurityException e) {
             throw new TransportException(
                     "cannot use TLS, because this Java runtime lacks Ed25519 or elliptic curves (" + e.getMessage()
-                            + "). Add the module jdk.crypto.ec to the runtime, and keep the security provider SunEC",
+                            + "). Enable the security provider SunEC",
                     e);
         }
     }

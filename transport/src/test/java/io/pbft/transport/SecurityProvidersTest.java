@@ -28,8 +28,8 @@ class SecurityProvidersTest {
 
     @ParameterizedTest
     @ValueSource(strings = {"-SunEC", "-SunEC Native", "-SunEC BouncyCastle"})
-    void runtimeWithoutEllipticCurvesNamesTheMissingModule(String changes) throws Exception {
-        assertThat(run(changes, 1)).contains("TransportException", "jdk.crypto.ec");
+    void runtimeWithoutEllipticCurvesNamesTheMissingProvider(String changes) throws Exception {
+        assertThat(run(changes, 1)).contains("TransportException", "Enable the security provider SunEC");
     }
 
     private String run(String changes, int exitCode) throws Exception {
