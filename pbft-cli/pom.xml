@@ -165,6 +165,36 @@
   </build>
 
   <profiles>
+    <!-- The *IT tests build the project of "pbft service new" offline, so this build downloads that project's JUnit. -->
+    <profile>
+      <id>slow</id>
+      <properties>
+        <starter.junit.version>6.1.3</starter.junit.version>
+      </properties>
+      <build>
+        <plugins>
+          <plugin>
+            <groupId>org.apache.maven.plugins</groupId>
+            <artifactId>maven-dependency-plugin</artifactId>
+            <version>3.11.0</version>
+            <executions>
+              <execution>
+                <id>starter-junit</id>
+                <phase>pre-integration-test</phase>
+                <goals><goal>get</goal></goals>
+                <configuration><artifact>org.junit.jupiter:junit-jupiter:${starter.junit.version}</artifact></configuration>
+              </execution>
+              <execution>
+                <id>starter-junit-launcher</id>
+                <phase>pre-integration-test</phase>
+                <goals><goal>get</goal></goals>
+                <configuration><artifact>org.junit.platform:junit-platform-launcher:${starter.junit.version}</artifact></configuration>
+              </execution>
+            </executions>
+          </plugin>
+        </plugins>
+      </build>
+    </profile>
     <!-- MixedMachinesIT builds a service with these files. They are large, so the other tiers do not download them. -->
     <profile>
       <id>long</id>

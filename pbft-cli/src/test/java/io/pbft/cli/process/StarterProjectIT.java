@@ -24,16 +24,52 @@ class StarterProjectIT {
     /** Logback has this service file too. */
     private static final String SERVICES = "META-INF/services/jakarta.servlet.ServletContainerInitializer";
 
+    /** Runs pbft's JUnit extensions on the starter's JUnit 6, because pbft's own tests use JUnit 5. */
+    private static final String EXTENSIONS_TEST = """
+        import static org.junit.jupiter.api.Assertions.assertEquals;
+
+        import io.pbft.client.PbftClient;
+        import io.pbft.client.kv.KvClient;
+        import io.pbft.crypto.Bytes;
+        import io.pbft.replica.kv.KvStateMachine;
+        import io.pbft.simulator.junit.Seeds;
+        import io.pbft.testing.ClusterExtension;
+        import org.junit.jupiter.api.Test;
+        import org.junit.jupiter.api.TestInfo;
+        import org.junit.jupiter.api.extension.RegisterExtension;
+
+        class ClusterExtensionTest {
+            @RegisterExtension
+            final ClusterExtension cluster = ClusterExtension.of(KvStateMachine::new);
+
+            @Test
+            void clientIsInjectedOnJunit6(PbftClient client) {
+                assertEquals('6', Test.class.getPackage().getImplementationVersion().charAt(0));
+                assertEquals(3, new KvClient(client).increment(Bytes.utf8("count"), 3));
+            }
+        }
+
+        class SeedsTest {
+            @Seeds(first = 4, last = 6)
+            void seedIsInjected(long seed, TestInfo test) {
+                assertEquals("seed " + seed, test.getDisplayName());
+            }
+        }
+        """;
+
     @TempDir
     private Path temp;
 
     @Test
     void jarIsTestedReproducibleAndBundlesOnlyAddedLibraries() throws Exception {
         Path first = withLibrary(create("first"));
+        Files.writeString(first.resolve("src/test/java/ClusterExtensionTest.java"), EXTENSIONS_TEST);
         PbftProcess.Result build = maven(first, "umask 022; export LC_ALL=C.UTF-8 TZ=UTC", "verify");
         assertThat(build.exit()).as(build.out()).isZero();
         assertThat(build.out())
                 .containsPattern("Tests run: 2, Failures: 0, Errors: 0, Skipped: 0.*LandRegistryServiceTest")
+                .containsPattern("Tests run: 1, Failures: 0, Errors: 0, Skipped: 0.*ClusterExtensionTest")
+                .containsPattern("Tests run: 3, Failures: 0, Errors: 0, Skipped: 0.*SeedsTest")
                 .containsPattern("Tests run: 1, Failures: 0, Errors: 0, Skipped: 0.*SimulationIT");
         assertThat(build.out()).doesNotContain("SLF4J(W)", "systemPath");
         assertThat(first.resolve("pom.xml")).content().doesNotContain(temp.toString());

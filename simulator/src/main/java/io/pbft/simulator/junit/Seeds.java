@@ -9,7 +9,7 @@ import org.junit.jupiter.api.TestTemplate;
 import org.junit.jupiter.api.extension.ExtendWith;
 
 /**
- * Runs a JUnit 5 test once for each seed from {@link #first} to {@link #last}, passing the seed as its {@code long}
+ * Runs a JUnit test once for each seed from {@link #first} to {@link #last}, passing the seed as its {@code long}
  * parameter. The test report names the failing seeds, and each seed can be run individually.
  *
  * <pre>{@code
@@ -19,7 +19,7 @@ import org.junit.jupiter.api.extension.ExtendWith;
  * }
  * }</pre>
  *
- * <p>Requires JUnit Jupiter, which you must add as a dependency yourself.
+ * <p>Requires JUnit Jupiter 5 or 6, which you must add as a dependency yourself.
  */
 @Documented
 @Target(ElementType.METHOD)
