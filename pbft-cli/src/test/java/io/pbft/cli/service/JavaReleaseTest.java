@@ -3,18 +3,24 @@ package io.pbft.cli.service;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.pbft.checkpoint.State;
+import io.pbft.checkpoint.StateView;
 import io.pbft.cli.ClusterFixture;
 import io.pbft.cli.Eventually;
 import io.pbft.cli.Main;
 import io.pbft.cli.PbftProcess;
 import io.pbft.cli.Replicas;
+import io.pbft.crypto.Bytes;
 import io.pbft.protocol.ConfigException;
+import io.pbft.replica.Operation;
 import io.pbft.replica.StateMachine;
 import io.pbft.replica.kv.KvStateMachine;
 import io.pbft.replica.server.NewCluster;
 import io.pbft.replica.server.ReplicaFolder;
 import io.pbft.replica.server.ServerOptions;
+import io.pbft.replica.service.Bundles;
 import io.pbft.replica.service.JarStore;
+import io.pbft.replica.service.Layer;
 import io.pbft.replica.service.PinnedJar;
 import io.pbft.replica.service.Services;
 import io.pbft.testing.TestCluster;
@@ -70,6 +76,30 @@ class JavaReleaseTest {
         replicas.start(dir, 0, embedded(), ServerOptions.DEFAULT.withAcceptedJava(CURRENT));
         replicas.stop(0);
         replicas.start(dir, 0, embedded());
+    }
+
+    private record OwnLayer(StateMachine inner) implements Layer {
+        @Override
+        public Bytes apply(Operation operation, State state) {
+            return inner.apply(operation, state);
+        }
+
+        @Override
+        public Bytes query(Operation operation, StateView state) {
+            return inner.query(operation, state);
+        }
+    }
+
+    @Test
+    void ownLayerNeedsAcceptanceButBuiltInCodeIgnoresTheRecord() throws IOException {
+        Files.writeString(record, PREVIOUS + "\n");
+
+        assertThatThrownBy(() -> replicas.start(dir, 0, Services.of(new OwnLayer(new KvStateMachine()))))
+                .hasMessageContaining("PBFT_ACCEPT_JAVA");
+        assertThat(replicas.start(dir, 0, Bundles.over(new KvStateMachine()))
+                        .status()
+                        .halted())
+                .isNull();
     }
 
     @Test
@@ -128,12 +158,13 @@ class JavaReleaseTest {
 
     private PbftProcess startCommand(String accepted) throws IOException {
         return PbftProcess.shell(
-                "PBFT_ACCEPT_JAVA=%s exec '%s/bin/java' -XX:TieredStopAtLevel=1 -cp '%s' %s replica --id 0 --dir '%s'"
+                "PBFT_ACCEPT_JAVA=%s exec '%s/bin/java' -XX:TieredStopAtLevel=1 -cp '%s' %s replica --id 0 --dir '%s' --service '%s'"
                         .formatted(
                                 accepted,
                                 System.getProperty("java.home"),
                                 System.getProperty("java.class.path"),
                                 Main.class.getName(),
-                                dir));
+                                dir,
+                                TestJars.pinned(temp, 1, "one")));
     }
 }

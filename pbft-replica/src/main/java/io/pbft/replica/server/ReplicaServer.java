@@ -113,8 +113,7 @@ public final class ReplicaServer implements AutoCloseable {
             StateMachine stateMachine,
             ServerOptions options,
             Storage storage) {
-        requireSafeCompiler(folder, stateMachine);
-        new JavaReleaseRecord(folder, stateMachine).requireUnchangedOrAccepted(options.acceptedJava());
+        requireSuitableJava(folder, stateMachine, options);
         ClusterConfig stored = folder.newest(RegistryMigration.withPreparedRegistry(folder, config));
         RegistryMigration.requireActivated(folder, stored);
         LmdbStateStore.freeSpaceForStartup(folder.path());
@@ -132,18 +131,22 @@ public final class ReplicaServer implements AutoCloseable {
         }
     }
 
-    /** Also refuses jars that are not active yet, because their activation would halt all such replicas together. */
-    private static void requireSafeCompiler(ReplicaFolder folder, StateMachine machine) {
-        if (!CompilerBug.threatensServices()) {
-            return;
-        }
+    /**
+     * Checks the JVM if the replica can run a user's code. The compiler's check includes jars that are not active yet,
+     * because their activation would halt all such replicas together.
+     */
+    private static void requireSuitableJava(ReplicaFolder folder, StateMachine machine, ServerOptions options) {
         Optional<PinnedServices> jars = PinnedServices.of(machine);
-        if (EmbeddedCode.existsIn(machine)
-                || (jars.isPresent() && (jars.get().hasJarSource() || Files.exists(folder.keptJars())))) {
-            throw new ConfigException(
-                    folder.path().toString(), "", "cannot run your service, because " + CompilerBug.ADVICE);
+        boolean hasJars = jars.isPresent() && (jars.get().hasJarSource() || Files.exists(folder.keptJars()));
+        if (hasJars || EmbeddedCode.existsInServiceOrLayer(machine)) {
+            if (CompilerBug.threatensServices()) {
+                throw new ConfigException(
+                        folder.path().toString(), "", "cannot run your service, because " + CompilerBug.ADVICE);
+            }
+            new JavaReleaseRecord(folder, machine).requireUnchangedOrAccepted(options.acceptedJava());
+        } else if (jars.isPresent() && CompilerBug.threatensServices()) {
+            jars.get().refuseJars();
         }
-        jars.ifPresent(PinnedServices::refuseJars);
     }
 
     private ReplicaServer(

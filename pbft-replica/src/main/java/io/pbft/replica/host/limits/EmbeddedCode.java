@@ -5,6 +5,7 @@ import io.pbft.replica.StateMachine;
 import io.pbft.replica.kv.KvStateMachine;
 import io.pbft.replica.service.Layer;
 import io.pbft.replica.service.Services;
+import java.util.Set;
 import java.util.stream.Stream;
 
 /**
@@ -12,6 +13,9 @@ import java.util.stream.Stream;
  * decide whether a batch is confirmed.
  */
 public final class EmbeddedCode {
+    private static final Set<String> OWN_LAYER_PACKAGES =
+            Set.of("io.pbft.replica.service", "io.pbft.replica.server.config", "io.pbft.micrometer");
+
     private EmbeddedCode() {}
 
     /** Returns whether a state machine has a service that is neither built in nor a pinned jar. */
@@ -23,6 +27,17 @@ public final class EmbeddedCode {
                         || services.classPathServiceNames().stream()
                                 .anyMatch(name -> !name.isEmpty() && !isBuiltIn(name));
             default -> !(machine instanceof KvStateMachine);
+        };
+    }
+
+    /** Like {@link #existsIn}, but also counts a user's layer around the built-in services, which can change their results. */
+    public static boolean existsInServiceOrLayer(StateMachine machine) {
+        return switch (machine) {
+            case Layer layer ->
+                !OWN_LAYER_PACKAGES.contains(layer.getClass().getPackageName())
+                        || existsInServiceOrLayer(layer.inner());
+            case Services services -> existsIn(services) || existsInServiceOrLayer(services.unnamed());
+            default -> existsIn(machine);
         };
     }
 

@@ -21,8 +21,8 @@ import org.slf4j.LoggerFactory;
  * Records the feature release of Java, such as 25, on which a replica runs a user's service. If all replicas changed that
  * release together, they could agree on different results than before, and no vote would reveal it.
  *
- * <p>The file exists only while a user's service is active. The check therefore needs no state, which a replica lacks
- * after a proactive recovery. Not thread-safe.
+ * <p>The replica writes the file when a user's service becomes active, and deletes it when the last pinned jar is retired.
+ * The check therefore needs no state, which a replica lacks after a proactive recovery. Not thread-safe.
  */
 public final class JavaReleaseRecord {
     private static final String VARIABLE = "PBFT_ACCEPT_JAVA";
@@ -35,7 +35,7 @@ public final class JavaReleaseRecord {
 
     public JavaReleaseRecord(ReplicaFolder folder, StateMachine machine) {
         this.file = folder.javaRelease();
-        this.hasEmbeddedCode = EmbeddedCode.existsIn(machine);
+        this.hasEmbeddedCode = EmbeddedCode.existsInServiceOrLayer(machine);
         this.recorded = read(file);
     }
 
