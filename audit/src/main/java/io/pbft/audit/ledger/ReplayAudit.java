@@ -128,7 +128,8 @@ public final class ReplayAudit {
                     repairs.forEach((record, repair) -> err.println(RepairText.line(record, repair)));
                     throw CliException.failed("cannot reproduce "
                             + Phrases.pluralize(unreproduced.size(), "range") + " of the history. The replay found no"
-                            + " other difference up to sequence number " + head.seq());
+                            + " other difference up to sequence number " + head.seq() + "."
+                            + LedgerReplay.javaAdvice());
                 }
             } catch (LedgerReplay.ReplayException e) {
                 String difference = e.difference().orElseThrow(() -> e);

@@ -15,6 +15,7 @@ import io.pbft.replica.StateMachine;
 import io.pbft.replica.driver.OperationFailure;
 import io.pbft.replica.driver.ReplayDriver;
 import io.pbft.replica.host.MissingJarError;
+import io.pbft.replica.ledger.replay.LedgerReplay;
 import io.pbft.replica.ledger.replay.ReplayBackup;
 import io.pbft.replica.recovery.MergedHistory;
 import io.pbft.replica.server.config.ServiceBuild;
@@ -211,9 +212,10 @@ public final class JournalReplay {
             difference = Optional.of("sequence number " + seq + " now has a different outcome than in a journal, and a"
                     + " replica without a backup may have acknowledged the earlier one");
             if (!options.allowsDifferentOutcomes) {
-                throw CliException.failed("cannot execute the journal, because " + difference.get() + ". Add the"
-                        + " backups of more replicas with --other-backup. If there are none, accept the new outcome"
-                        + " with --allow-different-outcomes, or " + limitAdvice(seq));
+                throw CliException.failed(
+                        "cannot execute the journal, because " + difference.get() + "." + LedgerReplay.javaAdvice()
+                                + ". Otherwise, add the backups of more replicas with --other-backup. If there are none, accept the new outcome"
+                                + " with --allow-different-outcomes, or " + limitAdvice(seq));
             }
         }
     }

@@ -15,6 +15,7 @@ import io.pbft.protocol.membership.Feature;
 import io.pbft.protocol.membership.RecoveredBatches;
 import io.pbft.replica.core.admin.Inheritance;
 import io.pbft.replica.core.execution.Execution;
+import io.pbft.replica.ledger.replay.LedgerReplay;
 import io.pbft.replica.ledger.replay.ReplayBackup;
 import io.pbft.replica.server.ReplicaFolder;
 import io.pbft.replica.server.disk.BackupFile;
@@ -203,10 +204,10 @@ public record SuccessorState(
                         && named.get().recovered().entries().equals(recovered.entries()))) {
             throw CliException.failed("the initial state of the genesis does not follow from its backup."
                     + (plan.executed().isEmpty()
-                            ? " Do"
+                            ? " Do not trust this genesis"
                             : " Unless --other-backup lacks one of the builder's backups, --replay-service lacks a"
-                                    + " jar of the old cluster, or a service is not deterministic, do")
-                    + " not trust this genesis");
+                                    + " jar of the old cluster, or a service is not deterministic, do not trust this genesis."
+                                    + LedgerReplay.javaAdvice()));
         }
         return new SuccessorState(
                 predecessor.apply(root, recovered),
