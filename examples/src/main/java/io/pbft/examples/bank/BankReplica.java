@@ -11,7 +11,8 @@ import java.util.List;
 
 /**
  * Embeds replicas of the bank, as an alternative to {@code pbft up --service}. They run until standard input is
- * closed. Usage: {@code BankReplica DIRECTORY ID...}, with a cluster directory created by {@code pbft init}.
+ * closed. Usage: {@code BankReplica DIRECTORY ID...}, with a cluster directory created by {@code pbft init}. Java needs
+ * the options {@code -XX:+UnlockDiagnosticVMOptions -XX:-ReduceAllocationMerges}.
  */
 public final class BankReplica {
     private BankReplica() {}
