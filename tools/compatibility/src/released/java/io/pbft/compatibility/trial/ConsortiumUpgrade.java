@@ -23,7 +23,7 @@ import java.util.stream.Stream;
 /**
  * Upgrades a consortium under load, one replica at a time. The release founds it with a ledger and a pinned jar. The
  * organizations set a budget while the builds are mixed, and then activate the next jar. Both builds audit the ledger, and
- * the organizations finally activate the features of the current build and a jar with confirmed outcomes.
+ * the organizations finally activate the features of the current build and a jar at that level.
  */
 final class ConsortiumUpgrade {
     /** Contains both versions of the registry example, as release 0.5.0 built them. */
@@ -53,7 +53,8 @@ final class ConsortiumUpgrade {
     /** Runs the trial. {@code raiseLevel} is false if the released build already founds a cluster at the newest level. */
     void run(boolean raiseLevel) throws Exception {
         found();
-        submit(released, propose(released, "grant", "client grant acme --service kv --service registry --quota 1GiB"));
+        String grant = "client grant acme --service kv --service registry --prefix load/ --prefix asset/ --quota 1GiB";
+        submit(released, propose(released, "grant", grant));
         pbft(released, "client add --dir @acme --name released");
         pbft(released, "client add --dir @acme --name today");
         String budget = propose(released, "budget", "ledger budget 1GiB");
@@ -91,8 +92,8 @@ final class ConsortiumUpgrade {
             String latest = pbft(today, "upgrade activate --latest --dry-run --json --dir @acme");
             require(field(latest, "upToDate").equals("true"), "the cluster lacks the newest level: " + latest);
         }
-        submit(today, propose(today, "confirming", "service activate @jars/registry-3.jar"));
-        step("jar with confirmed outcomes activated");
+        submit(today, propose(today, "third", "service activate @jars/registry-3.jar"));
+        step("jar activated at the newest level");
         processes.endLoad(file("acme"), 0);
         long seq = awaitCommonState("activated.backup");
         checkLedger(today, "ledger replay --service @jars --work-dir @.", 0, seq);

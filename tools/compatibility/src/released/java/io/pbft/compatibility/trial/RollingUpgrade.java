@@ -12,7 +12,7 @@ import java.util.regex.Pattern;
 
 /**
  * Upgrades a cluster of real processes from the previous release to the current build, one replica at a time, and then activates
- * the newest feature level if the release lacks it, while single replicas crash. A client of each build keeps working throughout.
+ * the newest feature level if the release lacks it, while a replica crashes. A client of each build keeps working throughout.
  * The trial fails if an operation is rejected, lost or executed twice.
  * {@link ConsortiumUpgrade} follows, which {@code --consortium} runs alone.
  *
@@ -25,11 +25,11 @@ import java.util.regex.Pattern;
  * <p>It builds the jars with git and Maven unless they are given. A class path may replace either jar.
  */
 final class RollingUpgrade {
-    private static final String RELEASE = "0.9.0";
-    private static final String COMMIT = "fb2907d4e";
+    private static final String RELEASE = "0.10.0";
+    private static final String COMMIT = "6c43ab3b4";
 
     /** The feature level of the clusters that the release creates. */
-    private static final int RELEASED_LEVEL = 6;
+    private static final int RELEASED_LEVEL = 7;
 
     private static final boolean HAS_NEW_LEVEL = ConsortiumUpgrade.FEATURE_LEVEL > RELEASED_LEVEL;
 
@@ -112,8 +112,7 @@ final class RollingUpgrade {
         }
         String dir = cluster.toString();
         if (HAS_NEW_LEVEL) {
-            activateAndCrash("--latest", 0);
-            activateAndCrash("--service=pbft-outcomes=2", 1);
+            activateAndCrash();
         }
         System.out.println(processes.command(today, "limit", "--dir", dir, "1GiB"));
         processes.step("size limit set at the newest feature level");
@@ -124,11 +123,11 @@ final class RollingUpgrade {
     }
 
     /** Without a charter, an activation needs every replica. The crash follows it, so the replica must recover across it. */
-    private void activateAndCrash(String option, int id) throws Exception {
-        System.out.println(processes.command(today, "upgrade", "activate", "--dir", cluster.toString(), option));
-        processes.kill(id);
-        processes.step("replica " + id + " killed after " + option);
-        processes.restart(id);
+    private void activateAndCrash() throws Exception {
+        System.out.println(processes.command(today, "upgrade", "activate", "--dir", cluster.toString(), "--latest"));
+        processes.kill(0);
+        processes.step("replica 0 killed after the activation");
+        processes.restart(0);
     }
 
     /** Checks that the current command distinguishes the builds. */
