@@ -43,17 +43,23 @@ class ReleasedJournalTest {
         StringBuilder limited = new StringBuilder();
         assertThat(BackupEntries.read(dir, backup, options, limited))
                 .anyMatch(warning -> warning.contains("is left out"));
-        assertThat(limited)
-                .containsAnyOf(
-                        version < 7
-                                ? new String[] {"greeting", "epsilon"}
-                                : new String[] {version == 7 ? "zeta" : "during-build"})
-                .doesNotContain("last-before-kill");
 
         // Before release 0.3.0, the data directory does not show whether the replica was embedded.
         options.lastSeq = version < 3 ? Optional.of(Long.MAX_VALUE) : Optional.empty();
         StringBuilder whole = new StringBuilder();
         BackupEntries.read(dir, backup, options, whole);
-        assertThat(whole).contains("last-before-kill");
+        if (version == 10) {
+            // The last writes of this cluster delete two rows.
+            assertThat(limited).contains("iota-301", "doc-era-1");
+            assertThat(whole).contains("iota-300").doesNotContain("iota-301", "doc-era-1");
+        } else {
+            assertThat(limited)
+                    .containsAnyOf(
+                            version < 7
+                                    ? new String[] {"greeting", "epsilon"}
+                                    : new String[] {version == 7 ? "zeta" : "during-build"})
+                    .doesNotContain("last-before-kill");
+            assertThat(whole).contains("last-before-kill");
+        }
     }
 }

@@ -2,7 +2,6 @@ package io.pbft.cli.released;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import io.pbft.cli.Eventually;
-import io.pbft.cli.TestToken;
 import io.pbft.support.text.Json;
 import java.io.IOException;
 import java.io.InputStream;
@@ -25,7 +24,7 @@ public final class ObserverProcess extends ServerProcess {
     public JsonNode get(String route) {
         try {
             URLConnection connection = URI.create(url() + route).toURL().openConnection();
-            connection.setRequestProperty("Authorization", TestToken.BEARER);
+            connection.setRequestProperty("Authorization", bearer());
             try (InputStream in = connection.getInputStream()) {
                 return Json.parse(new String(in.readAllBytes(), StandardCharsets.UTF_8));
             }

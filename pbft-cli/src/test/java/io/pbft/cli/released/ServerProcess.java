@@ -17,13 +17,25 @@ import java.util.stream.Stream;
 abstract class ServerProcess implements AutoCloseable {
     final String address = "127.0.0.1:" + FreePorts.reserveOn("127.0.0.1", 1).get(0);
     private Process process;
+    private String token = TestToken.TEXT;
+
+    /** Lets the server choose its token, and sends the token that it generated in an earlier run. Call this before the start. */
+    final void useGeneratedToken(Path file) throws IOException {
+        token = Files.readString(file).strip();
+    }
+
+    final String bearer() {
+        return "Bearer " + token;
+    }
 
     /** Starts the command, and waits until its log contains {@code readyText}. */
     final void launch(Path log, String readyText, List<String> command, Object... options) throws IOException {
-        process = TestToken.process(TestToken.commandLine(Stream.concat(command.stream(), Stream.of(options))))
-                .redirectErrorStream(true)
-                .redirectOutput(log.toFile())
-                .start();
+        ProcessBuilder builder =
+                TestToken.process(TestToken.commandLine(Stream.concat(command.stream(), Stream.of(options))));
+        if (!token.equals(TestToken.TEXT)) {
+            builder.environment().keySet().removeAll(List.of("PBFT_GATEWAY_TOKEN", "PBFT_OBSERVER_TOKEN"));
+        }
+        process = builder.redirectErrorStream(true).redirectOutput(log.toFile()).start();
         Eventually.holds("the " + command.get(0) + " serves", () -> {
             assertThat(process.isAlive()).as(() -> read(log)).isTrue();
             return read(log).contains(readyText);
