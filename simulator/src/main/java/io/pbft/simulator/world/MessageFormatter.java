@@ -58,13 +58,16 @@ final class MessageFormatter {
                 appendNumber(out, "count", m.omittedDigests().size());
             }
             case Reply m -> {
-                appendNumber(out, "view", m.root().statement().view());
-                appendNumber(out, "by", m.root().statement().replica());
+                appendStatement(m.root(), out);
                 appendList(
                         out,
                         "items",
                         m.items(),
                         item -> "#" + item.leaf().number() + "=" + item.leaf().result());
+            }
+            case ReplyFetch m -> {
+                appendNumber(out, "epoch", m.epoch());
+                appendNumber(out, "number", m.number());
             }
             case ReadRequest m -> appendNumber(out, "nonce", m.nonce());
             case ReadReply m -> {
@@ -116,7 +119,6 @@ final class MessageFormatter {
                 appendText(out, "standing", m.availability());
                 appendText(out, "upTo", m.upTo());
             }
-            case ReplyFetch _ -> {}
         }
     }
 
@@ -159,7 +161,10 @@ final class MessageFormatter {
                 appendNumber(out, "count", s.prePrepares().size());
                 appendNumber(out, "by", s.replica());
             }
-            case ReplyRoot _ -> {}
+            case ReplyRoot s -> {
+                appendNumber(out, "view", s.view());
+                appendNumber(out, "by", s.replica());
+            }
         }
     }
 

@@ -44,6 +44,9 @@ import java.util.List;
 /**
  * Computes a 64-bit hash of a message's content that is the same on every machine. Record hash codes are unsuitable,
  * because enum hash codes vary between JVMs. Random decisions about a message and the trace hash use this key.
+ *
+ * <p>The hash omits signatures and the votes of a certificate. If a message has both a value and its digest, the digest
+ * may represent the value. The record patterns list every component, so a new component fails the build here.
  */
 public final class MessageHash {
     private MessageHash() {}
@@ -56,17 +59,23 @@ public final class MessageHash {
             case Reply(var root, var items) -> mix(type, fold(of(root.statement()), items, MessageHash::addItem));
             case ReplyFetch(long epoch, long number) -> mix(type, epoch, number);
             case Refusal(long epoch, long number, var reason) -> mix(type, epoch, number, reason.code());
-            case ReadRequest(long nonce, boolean upToDate, boolean fullResult, var operation, var _) ->
-                mix(type, nonce, bits(upToDate, fullResult), of(operation));
+            case ReadRequest(long nonce, boolean upToDate, boolean fullResult, var operation, long era) ->
+                addIfSet(mix(type, nonce, bits(upToDate, fullResult), of(operation)), era);
             case ReadReply(long nonce, long seq, long time, var outcome, var digest, var result) ->
                 mix(type, mix(nonce, seq, time, outcome.code()), digest.prefix(), bit(result.isPresent()));
-            case Status(long view, boolean changingView, long executed, long stable, boolean isResponse, var _) ->
-                mix(mix(type, bits(changingView, isResponse)), view, executed, stable);
+            case Status(
+                    long view,
+                    boolean changingView,
+                    long executed,
+                    long stable,
+                    boolean isResponse,
+                    long awaited) ->
+                addIfSet(mix(mix(type, bits(changingView, isResponse)), view, executed, stable), awaited);
             case Decision(CommitCertificate(long view, long seq, var digest, var _), var batch) ->
                 mix(type, mix(view, seq, digest.prefix()), of(batch));
             case StableProof(CheckpointCertificate(long seq, var state, var _)) -> mix(type, seq, state.prefix());
             case BatchFetch(var digests) -> fold(type, digests, (key, digest) -> mix(key, digest.prefix()));
-            case BatchBody(var batch) -> mix(type, of(batch));
+            case BatchBody(var batch) -> mix(type, batch.digest().prefix());
             case StateFetch(long seq, var paths) -> fold(mix(type, seq), paths, (key, path) -> mix(key, of(path)));
             case StateNodes(long seq, boolean available, var nodes) ->
                 fold(
@@ -77,8 +86,8 @@ public final class MessageHash {
                 mix(type, approved.plan().era(), seq, state.prefix());
             case SpreadRequest(var request) -> mix(type, of(request.statement()));
             case Held(var request) -> mix(type, request.prefix());
-            case RequestNotice(int client, long epoch, long firstNumber, var _, boolean isFetch) ->
-                mix(mix(type, bit(isFetch)), client, epoch, firstNumber);
+            case RequestNotice(int client, long epoch, long firstNumber, int operationCount, boolean isFetch) ->
+                mix(mix(type, bit(isFetch), operationCount), client, epoch, firstNumber);
             case Outline(var prePrepare, var partialBatch, var omitted) -> {
                 long head = mix(type, of(prePrepare.statement()), of(partialBatch));
                 yield fold(head, omitted, (key, digest) -> mix(key, digest.prefix()));
@@ -87,13 +96,16 @@ public final class MessageHash {
                     long id,
                     long nonce,
                     var prefix,
-                    var _,
+                    var keyLimit,
                     var after,
                     long until,
                     boolean upToDate,
                     boolean full,
-                    var _) ->
-                mix(mix(type, mix(id, nonce, until, bits(upToDate, full))), after.seq(), after.index(), of(prefix));
+                    long era) -> {
+                long head = mix(type, mix(id, nonce, until, bits(upToDate, full)));
+                long key = mix(head, after.seq(), after.index(), of(prefix));
+                yield addIfSet(keyLimit.isEmpty() ? key : mix(key, of(keyLimit)), era);
+            }
             case Events(long id, long nonce, var availability, var upTo, var marks, var content) -> {
                 long head = mix(type, mix(id, nonce, availability.code(), bit(content.isPresent())));
                 yield fold(mix(head, upTo.seq(), upTo.index()), marks, MessageHash::addMark);
@@ -111,8 +123,12 @@ public final class MessageHash {
             case PrePrepare(long view, long seq, var digest, int by) -> mix(mix(type, by), view, seq, digest.prefix());
             case Prepare(long view, long seq, var digest, int by) -> mix(mix(type, by), view, seq, digest.prefix());
             case Commit(long view, long seq, var digest, int by) -> mix(mix(type, by), view, seq, digest.prefix());
-            case Checkpoint(long seq, var state, int by, var _, var _, var _) ->
-                mix(mix(type, by), seq, state.prefix());
+            case Checkpoint(long seq, var state, int by, long era, var boundary, var ledger) -> {
+                long end = boundary.map(b -> mix(type, b.seq(), b.planDigest().prefix()))
+                        .orElse(0L);
+                long head = ledger.map(l -> mix(l.size(), l.root().prefix())).orElse(0L);
+                yield addIfSet(addIfSet(addIfSet(mix(mix(type, by), seq, state.prefix()), era), end), head);
+            }
             case OutcomeVote(long era, long seq, var digest, int by) -> mix(mix(type, by, era), seq, digest.prefix());
             case ViewChange(long view, CheckpointCertificate(long seq, var state, var _), var prepared, int by) -> {
                 long head = mix(mix(type, by), view, seq, state.prefix());
@@ -143,6 +159,11 @@ public final class MessageHash {
 
     private static long addMark(long key, Events.ChainMark mark) {
         return mix(key, mark.position().seq(), mark.digest().prefix());
+    }
+
+    /** An unused field leaves the hash unchanged, so recorded runs that do not use it retain their history. */
+    private static long addIfSet(long key, long value) {
+        return value == 0 ? key : mix(key, value);
     }
 
     private interface Mixer<T> {

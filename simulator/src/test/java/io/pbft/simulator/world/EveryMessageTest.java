@@ -25,6 +25,6 @@ class EveryMessageTest {
         assertThat(MessageHash.of(message)).isNotZero();
         StringBuilder line = new StringBuilder();
         MessageFormatter.appendFields(message, line);
-        assertThat(line).startsWith("\"m\":\"" + type + "\"");
+        assertThat(line).startsWith("\"m\":\"" + type + "\",\"");
     }
 }
