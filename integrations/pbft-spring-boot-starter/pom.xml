@@ -28,7 +28,7 @@
     <!-- The health API of Spring Boot 4 and of Spring Boot 3. The starter uses the one that the application has. -->
     <dependency><groupId>org.springframework.boot</groupId><artifactId>spring-boot-health</artifactId><version>${spring.boot.version}</version><optional>true</optional></dependency>
     <dependency>
-      <groupId>org.springframework.boot</groupId><artifactId>spring-boot-actuator</artifactId><version>3.5.7</version><optional>true</optional>
+      <groupId>org.springframework.boot</groupId><artifactId>spring-boot-actuator</artifactId><version>3.5.16</version><optional>true</optional>
       <exclusions><exclusion><groupId>*</groupId><artifactId>*</artifactId></exclusion></exclusions>
     </dependency>
     <dependency><groupId>io.pbft</groupId><artifactId>pbft-testing</artifactId><scope>test</scope></dependency>

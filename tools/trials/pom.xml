@@ -113,10 +113,10 @@
           <version>1.14.5</version>
           <scope>runtime</scope>
         </dependency>
-        <dependency><groupId>org.hamcrest</groupId><artifactId>hamcrest</artifactId><version>2.2</version><scope>runtime</scope></dependency>
+        <dependency><groupId>org.hamcrest</groupId><artifactId>hamcrest</artifactId><version>3.0</version><scope>runtime</scope></dependency>
         <dependency><groupId>org.mockito</groupId><artifactId>mockito-core</artifactId><scope>runtime</scope></dependency>
         <dependency><groupId>junit</groupId><artifactId>junit</artifactId><version>4.13.2</version><scope>runtime</scope></dependency>
-        <dependency><groupId>commons-cli</groupId><artifactId>commons-cli</artifactId><version>1.9.0</version><scope>runtime</scope></dependency>
+        <dependency><groupId>commons-cli</groupId><artifactId>commons-cli</artifactId><version>1.11.0</version><scope>runtime</scope></dependency>
       </dependencies>
     </profile>
   </profiles>

@@ -11,7 +11,7 @@
 
   <dependencies>
     <dependency><groupId>io.pbft</groupId><artifactId>pbft-client</artifactId><version>${revision}</version></dependency>
-    <dependency><groupId>io.netty</groupId><artifactId>netty-handler</artifactId><version>4.1.118.Final</version></dependency>
+    <dependency><groupId>io.netty</groupId><artifactId>netty-handler</artifactId><version>4.1.142.Final</version></dependency>
     <dependency><groupId>io.pbft</groupId><artifactId>pbft-testing</artifactId><version>${revision}</version><scope>test</scope></dependency>
   </dependencies>
 </project>
