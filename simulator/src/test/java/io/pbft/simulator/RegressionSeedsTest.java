@@ -19,7 +19,7 @@ import org.junit.jupiter.params.provider.ValueSource;
 /** Regression tests. Each command line once exposed a bug, which its comment describes. */
 class RegressionSeedsTest {
     /** Round trips exceeded the state transfer timeout, so every response arrived late and was discarded. */
-    private static final String HIGH_LATENCY_TRANSFER = "--seed 5299 --clients 5 --think 282819us --read-share 0.34"
+    private static final String HIGH_LATENCY_TRANSFER = "--seed 5269 --clients 5 --think 282819us --read-share 0.34"
             + " --byzantine 3=lie-read --latency 50ms..399972us --drop-type commit=0.45 --drop-type decision=0.52"
             + " --gst 2817942us --parameters batchOperationsMax=10,checkpointInterval=4,fairnessTimeoutMillis=1320,"
             + "pipelineDepth=6,requestTimeoutMillis=330,statusIntervalMillis=60,viewChangeTimeoutMaxMillis=3000,"

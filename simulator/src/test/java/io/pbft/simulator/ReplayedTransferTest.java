@@ -55,7 +55,7 @@ class ReplayedTransferTest {
 
     @Test
     void learnerDoesNotReportAStableCheckpointThatItsReplayDiscards() {
-        SimResult result = run(4, 0.2, " --ops 600 --replace-replica 3@1000 --drop-type state-nodes=0.5");
+        SimResult result = run(6, 0.2, " --ops 600 --replace-replica 3@1000 --drop-type state-nodes=0.5");
         assertReached(result, TRANSFER_REPLAYED, ERA_CHANGE);
     }
 

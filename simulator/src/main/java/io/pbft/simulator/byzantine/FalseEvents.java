@@ -23,11 +23,12 @@ final class FalseEvents extends Behaviour {
 
     @Override
     void onSend(NodeId to, Message message, BehaviourContext context) {
-        if (!(message instanceof Events events) || !context.shouldMisbehave(0.6, to, MessageHash.of(message))) {
+        if (!(message instanceof Events events)
+                || !context.shouldMisbehave(0.6, to, MessageHash.decisionKey(message))) {
             context.forward(to, message);
             return;
         }
-        int kind = (int) (context.randomBits(MessageHash.of(message), to.index()) & 7);
+        int kind = (int) (context.randomBits(MessageHash.decisionKey(message), to.index()) & 7);
         if (kind == 0) {
             context.withhold(to, message);
         } else {

@@ -30,7 +30,8 @@ final class FalseOutlines extends Behaviour {
         }
         lastRequestDigest = spread.request().statement().digest();
         NodeId primary = NodeId.replica((int) (context.highestSentView() % context.replicaCount()));
-        if (primary.index() == context.self() || !context.shouldMisbehave(0.3, primary, MessageHash.of(message))) {
+        if (primary.index() == context.self()
+                || !context.shouldMisbehave(0.3, primary, MessageHash.decisionKey(message))) {
             return true;
         }
         context.sendForged(primary, new Held(lastRequestDigest));
@@ -41,7 +42,7 @@ final class FalseOutlines extends Behaviour {
     void onSend(NodeId to, Message message, BehaviourContext context) {
         Optional<ProposedBatch> ownPrePrepare = PrimaryBehaviours.ownPrePrepare(message, context)
                 .filter(proposed -> !proposed.batch().requests().isEmpty());
-        long about = MessageHash.of(message);
+        long about = MessageHash.decisionKey(message);
         if (message instanceof Held && context.shouldMisbehave(0.5, to, about)) {
             context.withhold(to, message);
         } else if (ownPrePrepare.isPresent() && context.shouldMisbehave(0.7, to, about)) {

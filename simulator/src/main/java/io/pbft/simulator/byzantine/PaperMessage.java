@@ -324,7 +324,7 @@ record PaperMessage(io.pbft.protocol.message.Message wire, NodeId origin, Byzant
 
     @Override
     public int hashCode() {
-        return Long.hashCode(MessageHash.of(wire));
+        return Long.hashCode(MessageHash.decisionKey(wire));
     }
 
     @Override

@@ -406,6 +406,6 @@ final class PrimaryBehaviours {
     }
 
     static long messageHash(Message message) {
-        return io.pbft.simulator.world.MessageHash.of(message);
+        return io.pbft.simulator.world.MessageHash.decisionKey(message);
     }
 }

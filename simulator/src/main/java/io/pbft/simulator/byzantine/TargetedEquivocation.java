@@ -34,7 +34,7 @@ final class TargetedEquivocation extends Behaviour {
     void onSend(NodeId to, Message message, BehaviourContext context) {
         Optional<Message> conflicting =
                 to.isReplica() && targets.contains(to.index()) ? conflictingWith(message, context) : Optional.empty();
-        if (conflicting.isPresent() && context.shouldMisbehave(1, to, MessageHash.of(message))) {
+        if (conflicting.isPresent() && context.shouldMisbehave(1, to, MessageHash.decisionKey(message))) {
             context.sendForged(to, conflicting.get());
             if (message instanceof ProposedBatch) {
                 return;

@@ -63,7 +63,7 @@ final class UserAttack extends Behaviour {
                 })
                 .sends();
         List<Send> unchanged = host.isPeer(to) ? List.of(new Send(to, shown, 0)) : List.of();
-        if (sends.equals(unchanged) || !context.shouldMisbehave(1, to, MessageHash.of(message))) {
+        if (sends.equals(unchanged) || !context.shouldMisbehave(1, to, MessageHash.decisionKey(message))) {
             context.forward(to, message);
             return;
         }
@@ -90,7 +90,7 @@ final class UserAttack extends Behaviour {
         PaperMessage shown = show(message, from);
         Decision decision = decide("onReceive", context, (attack, replica) -> attack.onReceive(from, shown, replica));
         sendInvented(decision, context);
-        if (decision.delivers || !context.shouldMisbehave(1, from, ~MessageHash.of(message))) {
+        if (decision.delivers || !context.shouldMisbehave(1, from, ~MessageHash.decisionKey(message))) {
             return true;
         }
         context.withhold(from, message);
@@ -108,7 +108,7 @@ final class UserAttack extends Behaviour {
 
     private static void sendInvented(Decision decision, BehaviourContext context) {
         for (Send send : decision.sends) {
-            if (context.shouldMisbehave(1, send.to, MessageHash.of(send.message.wire()))) {
+            if (context.shouldMisbehave(1, send.to, MessageHash.decisionKey(send.message.wire()))) {
                 context.sendForged(send.to, send.message.wire(), send.delayMicros);
             }
         }

@@ -649,7 +649,11 @@ public final class ReplicaNode implements SimNetwork.Endpoint, ProcessHost {
                 .scheduleAfter(
                         world.keyedRandom()
                                 .randomBetween(
-                                        RandomDecisionKind.LATENCY, endpoint, MessageHash.of(proposed), 0, 2_000),
+                                        RandomDecisionKind.LATENCY,
+                                        endpoint,
+                                        MessageHash.decisionKey(proposed),
+                                        0,
+                                        2_000),
                         () -> {
                             SimProcess p = process;
                             if (p != null && start == startCount && !paused) {

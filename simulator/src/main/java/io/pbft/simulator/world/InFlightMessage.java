@@ -14,6 +14,7 @@ public final class InFlightMessage {
     private final NodeId from;
     private final Message message;
     private final long contentHash;
+    private final long decisionKey;
     private @Nullable VerifierResult cachedVerdict;
     private @Nullable Verifier lastVerifier;
 
@@ -21,6 +22,7 @@ public final class InFlightMessage {
         this.from = from;
         this.message = message;
         this.contentHash = contentHash;
+        this.decisionKey = MessageHash.decisionKey(message);
     }
 
     public NodeId from() {
@@ -34,6 +36,11 @@ public final class InFlightMessage {
     /** See {@link MessageHash}. */
     public long contentHash() {
         return contentHash;
+    }
+
+    /** See {@link MessageHash#decisionKey}. */
+    long decisionKey() {
+        return decisionKey;
     }
 
     /** Verifies the message, reusing the last verdict if it came from the same verifier. */

@@ -43,15 +43,35 @@ import java.util.List;
 
 /**
  * Computes a 64-bit hash of a message's content that is the same on every machine. Record hash codes are unsuitable,
- * because enum hash codes vary between JVMs. Random decisions about a message and the trace hash use this key.
+ * because enum hash codes vary between JVMs.
  *
  * <p>The hash omits signatures and the votes of a certificate. If a message has both a value and its digest, the digest
  * may represent the value. The record patterns list every component, so a new component fails the build here.
  */
 public final class MessageHash {
-    private MessageHash() {}
+    private static final MessageHash COMPLETE = new MessageHash(true);
+    private static final MessageHash FOR_DECISIONS = new MessageHash(false);
 
+    private final boolean hasDetails;
+
+    private MessageHash(boolean hasDetails) {
+        this.hasDetails = hasDetails;
+    }
+
+    /** Returns the hash by which traces and checkers distinguish messages. */
     public static long of(Message message) {
+        return COMPLETE.hash(message);
+    }
+
+    /**
+     * Returns the key of the random decisions about a message, such as its delay. If this key changed, every seed would
+     * select a different run, and regression tests would no longer meet their bugs. Add a new field with {@link #addDetail}.
+     */
+    public static long decisionKey(Message message) {
+        return FOR_DECISIONS.hash(message);
+    }
+
+    private long hash(Message message) {
         long type = message.type().code();
         return switch (message) {
             case Signed<?>(Statement statement, var _) -> mix(type, of(statement));
@@ -60,7 +80,7 @@ public final class MessageHash {
             case ReplyFetch(long epoch, long number) -> mix(type, epoch, number);
             case Refusal(long epoch, long number, var reason) -> mix(type, epoch, number, reason.code());
             case ReadRequest(long nonce, boolean upToDate, boolean fullResult, var operation, long era) ->
-                addIfSet(mix(type, nonce, bits(upToDate, fullResult), of(operation)), era);
+                addDetail(mix(type, nonce, bits(upToDate, fullResult), of(operation)), era);
             case ReadReply(long nonce, long seq, long time, var outcome, var digest, var result) ->
                 mix(type, mix(nonce, seq, time, outcome.code()), digest.prefix(), bit(result.isPresent()));
             case Status(
@@ -70,12 +90,13 @@ public final class MessageHash {
                     long stable,
                     boolean isResponse,
                     long awaited) ->
-                addIfSet(mix(mix(type, bits(changingView, isResponse)), view, executed, stable), awaited);
+                addDetail(mix(mix(type, bits(changingView, isResponse)), view, executed, stable), awaited);
             case Decision(CommitCertificate(long view, long seq, var digest, var _), var batch) ->
                 mix(type, mix(view, seq, digest.prefix()), of(batch));
             case StableProof(CheckpointCertificate(long seq, var state, var _)) -> mix(type, seq, state.prefix());
             case BatchFetch(var digests) -> fold(type, digests, (key, digest) -> mix(key, digest.prefix()));
-            case BatchBody(var batch) -> mix(type, batch.digest().prefix());
+            case BatchBody(var batch) ->
+                addDetail(mix(type, of(batch)), batch.digest().prefix());
             case StateFetch(long seq, var paths) -> fold(mix(type, seq), paths, (key, path) -> mix(key, of(path)));
             case StateNodes(long seq, boolean available, var nodes) ->
                 fold(
@@ -87,7 +108,7 @@ public final class MessageHash {
             case SpreadRequest(var request) -> mix(type, of(request.statement()));
             case Held(var request) -> mix(type, request.prefix());
             case RequestNotice(int client, long epoch, long firstNumber, int operationCount, boolean isFetch) ->
-                mix(mix(type, bit(isFetch), operationCount), client, epoch, firstNumber);
+                addDetail(mix(mix(type, bit(isFetch)), client, epoch, firstNumber), operationCount);
             case Outline(var prePrepare, var partialBatch, var omitted) -> {
                 long head = mix(type, of(prePrepare.statement()), of(partialBatch));
                 yield fold(head, omitted, (key, digest) -> mix(key, digest.prefix()));
@@ -104,7 +125,7 @@ public final class MessageHash {
                     long era) -> {
                 long head = mix(type, mix(id, nonce, until, bits(upToDate, full)));
                 long key = mix(head, after.seq(), after.index(), of(prefix));
-                yield addIfSet(keyLimit.isEmpty() ? key : mix(key, of(keyLimit)), era);
+                yield addDetail(addDetail(key, of(keyLimit)), era);
             }
             case Events(long id, long nonce, var availability, var upTo, var marks, var content) -> {
                 long head = mix(type, mix(id, nonce, availability.code(), bit(content.isPresent())));
@@ -113,7 +134,7 @@ public final class MessageHash {
         };
     }
 
-    private static long of(Statement statement) {
+    private long of(Statement statement) {
         long type = statement.type().code();
         return switch (statement) {
             case Request s -> {
@@ -127,7 +148,7 @@ public final class MessageHash {
                 long end = boundary.map(b -> mix(type, b.seq(), b.planDigest().prefix()))
                         .orElse(0L);
                 long head = ledger.map(l -> mix(l.size(), l.root().prefix())).orElse(0L);
-                yield addIfSet(addIfSet(addIfSet(mix(mix(type, by), seq, state.prefix()), era), end), head);
+                yield addDetail(addDetail(addDetail(mix(mix(type, by), seq, state.prefix()), era), end), head);
             }
             case OutcomeVote(long era, long seq, var digest, int by) -> mix(mix(type, by, era), seq, digest.prefix());
             case ViewChange(long view, CheckpointCertificate(long seq, var state, var _), var prepared, int by) -> {
@@ -143,11 +164,11 @@ public final class MessageHash {
         };
     }
 
-    private static long of(Batch batch) {
+    private long of(Batch batch) {
         return addStatements(batch.timeMillis(), batch.requests());
     }
 
-    private static long addStatements(long head, List<? extends Signed<?>> statements) {
+    private long addStatements(long head, List<? extends Signed<?>> statements) {
         return fold(head, statements, (key, signed) -> mix(key, of(signed.statement())));
     }
 
@@ -161,9 +182,8 @@ public final class MessageHash {
         return mix(key, mark.position().seq(), mark.digest().prefix());
     }
 
-    /** An unused field leaves the hash unchanged, so recorded runs that do not use it retain their history. */
-    private static long addIfSet(long key, long value) {
-        return value == 0 ? key : mix(key, value);
+    private long addDetail(long key, long value) {
+        return hasDetails ? mix(key, value) : key;
     }
 
     private interface Mixer<T> {

@@ -154,7 +154,7 @@ public final class SimNetwork {
         trafficCounters(message.type())[0]++;
         String fromName = endpoints.get(from).name();
         String toName = endpoints.get(to).name();
-        long key = SplitMix64.mix(contentKey, (long) from << 32 | to);
+        long key = SplitMix64.mix(parcel.decisionKey(), (long) from << 32 | to);
         long occurrence = occurrences.getAndIncrement(key);
         long now = events.now();
         trace.recordMessage("send", fromName, toName, contentKey, id, message);

@@ -38,6 +38,13 @@ class MessageHashTest {
     }
 
     @Test
+    void detailsDoNotChangeRandomDecisions() {
+        assertThat(MessageHash.decisionKey(new Status(1, false, 2, 0, false, 8)))
+                .isEqualTo(MessageHash.decisionKey(new Status(1, false, 2, 0, false)))
+                .isNotEqualTo(MessageHash.decisionKey(new Status(1, false, 3, 0, false)));
+    }
+
+    @Test
     void readRequestHashCoversTheEra() {
         assertDistinctHashes(
                 new ReadRequest(1, true, true, KEY, 0),
