@@ -133,7 +133,7 @@ final class ApiRecord {
             @Override
             public void visit(
                     int version, int access, String name, String signature, String parent, String[] interfaces) {
-                collect("L" + parent + "L" + String.join("L", interfaces));
+                collect("L" + parent + ";L" + String.join(";L", interfaces));
             }
 
             @Override
