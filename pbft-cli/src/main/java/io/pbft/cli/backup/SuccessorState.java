@@ -206,7 +206,8 @@ public record SuccessorState(
                     + (plan.executed().isEmpty()
                             ? " Do not trust this genesis"
                             : " Unless --other-backup lacks one of the builder's backups, --replay-service lacks a"
-                                    + " jar of the old cluster, or a service is not deterministic, do not trust this genesis."
+                                    + " jar of the old cluster, or a service is not deterministic, do not"
+                                    + " trust this genesis."
                                     + LedgerReplay.javaAdvice()));
         }
         return new SuccessorState(

@@ -157,14 +157,14 @@ class JavaReleaseTest {
     }
 
     private PbftProcess startCommand(String accepted) throws IOException {
-        return PbftProcess.shell(
-                "PBFT_ACCEPT_JAVA=%s exec '%s/bin/java' -XX:TieredStopAtLevel=1 -cp '%s' %s replica --id 0 --dir '%s' --service '%s'"
-                        .formatted(
-                                accepted,
-                                System.getProperty("java.home"),
-                                System.getProperty("java.class.path"),
-                                Main.class.getName(),
-                                dir,
-                                TestJars.pinned(temp, 1, "one")));
+        return PbftProcess.shell(("PBFT_ACCEPT_JAVA=%s exec '%s/bin/java' -XX:TieredStopAtLevel=1 -cp '%s' %s"
+                        + " replica --id 0 --dir '%s' --service '%s'")
+                .formatted(
+                        accepted,
+                        System.getProperty("java.home"),
+                        System.getProperty("java.class.path"),
+                        Main.class.getName(),
+                        dir,
+                        TestJars.pinned(temp, 1, "one")));
     }
 }

@@ -36,156 +36,126 @@ import java.util.stream.Collectors;
 
 /** Formats messages as the fields of a trace line, with consistent field names across message types. */
 final class MessageFormatter {
-    private MessageFormatter() {}
+    private final StringBuilder out;
+
+    private MessageFormatter(StringBuilder out) {
+        this.out = out;
+    }
 
     static void appendFields(Message message, StringBuilder out) {
-        out.append("\"m\":\"").append(message.type()).append('"');
+        new MessageFormatter(out.append("\"m\":\"").append(message.type()).append('"')).fields(message);
+    }
+
+    private void fields(Message message) {
         switch (message) {
-            case Signed<?> signed -> appendStatement(signed, out);
-            case ProposedBatch m -> {
-                appendStatement(m.prePrepare(), out);
-                appendBatch(m.batch(), out);
-            }
-            case SpreadRequest m -> appendStatement(m.request(), out);
-            case Held m -> appendText(out, "digest", m.request());
-            case RequestNotice m -> {
-                appendNumber(out, "client", m.client());
-                appendNumber(out, "number", m.firstNumber());
-                out.append(m.isFetch() ? ",\"wanted\":true" : "");
-            }
-            case Outline m -> {
-                appendStatement(m.prePrepare(), out);
-                appendNumber(out, "count", m.omittedDigests().size());
-            }
-            case Reply m -> {
-                appendStatement(m.root(), out);
-                appendList(
-                        out,
-                        "items",
-                        m.items(),
-                        item -> "#" + item.leaf().number() + "=" + item.leaf().result());
-            }
-            case ReplyFetch m -> {
-                appendNumber(out, "epoch", m.epoch());
-                appendNumber(out, "number", m.number());
-            }
-            case ReadRequest m -> appendNumber(out, "nonce", m.nonce());
-            case ReadReply m -> {
-                appendNumber(out, "nonce", m.nonce());
-                appendNumber(out, "seq", m.seq());
-                appendText(out, "digest", m.digest());
-            }
-            case Refusal m -> {
-                appendNumber(out, "epoch", m.epoch());
-                appendNumber(out, "number", m.number());
-                appendText(out, "reason", m.reason());
-            }
-            case Status m -> {
-                appendNumber(out, "view", m.view());
-                appendNumber(out, "executed", m.lastExecuted());
-                appendNumber(out, "stable", m.stableSeq());
-                out.append(m.changingView() ? ",\"changing\":true" : "");
-            }
-            case Decision m -> {
-                appendNumber(out, "view", m.certificate().view());
-                appendNumber(out, "seq", m.certificate().seq());
-                appendText(out, "digest", m.certificate().digest());
-            }
-            case StableProof m -> {
-                appendNumber(out, "seq", m.certificate().seq());
-                appendText(out, "digest", m.certificate().state());
-            }
-            case BatchBody m -> appendBatch(m.batch(), out);
-            case BatchFetch m -> appendNumber(out, "count", m.digests().size());
-            case StateFetch m -> {
-                appendNumber(out, "seq", m.seq());
-                appendNumber(out, "count", m.paths().size());
-            }
-            case StateNodes m -> {
-                appendNumber(out, "seq", m.seq());
-                appendNumber(out, "count", m.nodes().size());
-            }
-            case Link m -> {
-                appendNumber(out, "era", m.plan().plan().era());
-                appendNumber(out, "seq", m.border().seq());
-            }
-            case FollowRequest m -> {
-                appendNumber(out, "nonce", m.nonce());
-                appendText(out, "after", m.after());
-            }
-            case Events m -> {
-                appendNumber(out, "nonce", m.nonce());
-                appendNumber(out, "count", m.marks().size());
-                appendText(out, "standing", m.availability());
-                appendText(out, "upTo", m.upTo());
-            }
+            case Signed<?> signed -> statement(signed);
+            case ProposedBatch m -> statement(m.prePrepare()).batch(m.batch());
+            case SpreadRequest m -> statement(m.request());
+            case Held m -> text("digest", m.request());
+            case RequestNotice m ->
+                number("client", m.client()).number("number", m.firstNumber()).flag("wanted", m.isFetch());
+            case Outline m ->
+                statement(m.prePrepare()).number("count", m.omittedDigests().size());
+            case Reply m ->
+                statement(m.root())
+                        .list(
+                                "items",
+                                m.items(),
+                                item -> "#" + item.leaf().number() + "="
+                                        + item.leaf().result());
+            case ReplyFetch m -> number("epoch", m.epoch()).number("number", m.number());
+            case ReadRequest m -> number("nonce", m.nonce());
+            case ReadReply m ->
+                number("nonce", m.nonce()).number("seq", m.seq()).text("digest", m.digest());
+            case Refusal m ->
+                number("epoch", m.epoch()).number("number", m.number()).text("reason", m.reason());
+            case Status m ->
+                number("view", m.view())
+                        .number("executed", m.lastExecuted())
+                        .number("stable", m.stableSeq())
+                        .flag("changing", m.changingView());
+            case Decision m ->
+                number("view", m.certificate().view())
+                        .number("seq", m.certificate().seq())
+                        .text("digest", m.certificate().digest());
+            case StableProof m ->
+                number("seq", m.certificate().seq())
+                        .text("digest", m.certificate().state());
+            case BatchBody m -> batch(m.batch());
+            case BatchFetch m -> number("count", m.digests().size());
+            case StateFetch m ->
+                number("seq", m.seq()).number("count", m.paths().size());
+            case StateNodes m ->
+                number("seq", m.seq()).number("count", m.nodes().size());
+            case Link m ->
+                number("era", m.plan().plan().era()).number("seq", m.border().seq());
+            case FollowRequest m -> number("nonce", m.nonce()).text("after", m.after());
+            case Events m ->
+                number("nonce", m.nonce())
+                        .number("count", m.marks().size())
+                        .text("standing", m.availability())
+                        .text("upTo", m.upTo());
         }
     }
 
-    private static void appendStatement(Signed<?> signed, StringBuilder out) {
-        switch (signed.statement()) {
-            case Vote s -> {
-                appendNumber(out, "view", s.view());
-                appendNumber(out, "seq", s.seq());
-                appendText(out, "digest", s.digest());
-                appendNumber(out, "by", s.replica());
-            }
-            case Request s -> {
-                appendNumber(out, "client", s.client());
-                appendNumber(out, "first", s.firstNumber());
-                appendNumber(out, "count", s.operations().size());
-            }
-            case Checkpoint s -> {
-                appendNumber(out, "seq", s.seq());
-                appendText(out, "digest", s.state());
-                appendNumber(out, "by", s.replica());
-            }
-            case OutcomeVote s -> {
-                appendNumber(out, "seq", s.seq());
-                appendText(out, "digest", s.digest());
-                appendNumber(out, "by", s.replica());
-            }
-            case ViewChange s -> {
-                appendNumber(out, "view", s.view());
-                appendNumber(out, "stable", s.stable().seq());
-                appendList(out, "prepared", s.prepared(), c -> c.seq() + "@" + c.view() + ":" + c.digest());
-                appendNumber(out, "by", s.replica());
-            }
-            case NewView s -> {
-                appendNumber(out, "view", s.view());
-                appendList(
-                        out,
-                        "changesOf",
-                        s.viewChanges(),
-                        change -> change.statement().replica());
-                appendNumber(out, "count", s.prePrepares().size());
-                appendNumber(out, "by", s.replica());
-            }
-            case ReplyRoot s -> {
-                appendNumber(out, "view", s.view());
-                appendNumber(out, "by", s.replica());
-            }
-        }
+    private MessageFormatter statement(Signed<?> signed) {
+        return switch (signed.statement()) {
+            case Vote s ->
+                number("view", s.view())
+                        .number("seq", s.seq())
+                        .text("digest", s.digest())
+                        .number("by", s.replica());
+            case Request s ->
+                number("client", s.client())
+                        .number("first", s.firstNumber())
+                        .number("count", s.operations().size());
+            case Checkpoint s ->
+                number("seq", s.seq()).text("digest", s.state()).number("by", s.replica());
+            case OutcomeVote s ->
+                number("seq", s.seq()).text("digest", s.digest()).number("by", s.replica());
+            case ViewChange s ->
+                number("view", s.view())
+                        .number("stable", s.stable().seq())
+                        .list("prepared", s.prepared(), c -> c.seq() + "@" + c.view() + ":" + c.digest())
+                        .number("by", s.replica());
+            case NewView s ->
+                number("view", s.view())
+                        .list(
+                                "changesOf",
+                                s.viewChanges(),
+                                change -> change.statement().replica())
+                        .number("count", s.prePrepares().size())
+                        .number("by", s.replica());
+            case ReplyRoot s -> number("view", s.view()).number("by", s.replica());
+        };
     }
 
-    private static void appendBatch(Batch batch, StringBuilder out) {
-        appendNumber(out, "time", batch.timeMillis());
-        appendList(
-                out,
-                "requests",
-                batch.requests(),
-                r -> r.statement().client() + "#" + r.statement().firstNumber());
+    private MessageFormatter batch(Batch batch) {
+        return number("time", batch.timeMillis())
+                .list(
+                        "requests",
+                        batch.requests(),
+                        r -> r.statement().client() + "#" + r.statement().firstNumber());
     }
 
-    private static <T> void appendList(StringBuilder out, String name, List<T> elements, Function<T, Object> text) {
-        appendText(out, name, elements.stream().map(text).map(Object::toString).collect(Collectors.joining(" ")));
+    private <T> MessageFormatter list(String name, List<T> elements, Function<T, Object> format) {
+        return text(name, elements.stream().map(format).map(Object::toString).collect(Collectors.joining(" ")));
     }
 
-    private static void appendText(StringBuilder out, String name, Object value) {
-        out.append(",\"").append(name).append("\":\"").append(value).append('"');
+    private MessageFormatter text(String name, Object value) {
+        return field(name, "\"" + value + '"');
     }
 
-    private static void appendNumber(StringBuilder out, String name, long value) {
-        out.append(",\"").append(name).append("\":").append(value);
+    private MessageFormatter number(String name, long value) {
+        return field(name, value);
+    }
+
+    private MessageFormatter flag(String name, boolean isSet) {
+        return isSet ? field(name, true) : this;
+    }
+
+    private MessageFormatter field(String name, Object json) {
+        out.append(",\"").append(name).append("\":").append(json);
+        return this;
     }
 }
