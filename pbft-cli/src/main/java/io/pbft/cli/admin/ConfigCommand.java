@@ -12,7 +12,7 @@ import io.pbft.cli.governance.ReservationReview;
 import io.pbft.cli.service.JarRisks;
 import io.pbft.cli.service.ServiceListing;
 import io.pbft.client.admin.internal.GrantQueries;
-import io.pbft.client.admin.internal.JarChanges;
+import io.pbft.client.admin.internal.JarManager;
 import io.pbft.client.admin.internal.PendingPlan;
 import io.pbft.client.admin.internal.RegistrySnapshot;
 import io.pbft.client.admin.internal.ReservationQueries;
@@ -107,7 +107,7 @@ public final class ConfigCommand implements Callable<Integer> {
             pending.ifPresent(plan -> document.set("pending", toJson(plan, snapshot)));
             settings.ifPresent(current -> document.set("settings", SettingsReport.toJson(current)));
             quotas.ifPresent(all -> all.stream().map(SettingsReport::toJson).forEach(document.putArray("quotas")::add));
-            List<ServiceReport> reports = configNumber == 0 ? new JarChanges(session).reports() : List.of();
+            List<ServiceReport> reports = configNumber == 0 ? new JarManager(session).reports() : List.of();
             List<ServiceReport.Entry> services =
                     ServiceReport.confirmed(reports, active.quorum().weak());
             if (configNumber == 0) {

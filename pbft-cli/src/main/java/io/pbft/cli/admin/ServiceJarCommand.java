@@ -6,7 +6,7 @@ import io.pbft.cli.service.JarRisks;
 import io.pbft.cli.service.ServiceListing;
 import io.pbft.cli.service.WorkLimitOptions;
 import io.pbft.client.admin.AdminClient;
-import io.pbft.client.admin.internal.JarChanges;
+import io.pbft.client.admin.internal.JarManager;
 import io.pbft.protocol.Quorum;
 import io.pbft.protocol.governance.Action;
 import io.pbft.protocol.membership.Feature;
@@ -44,13 +44,13 @@ abstract class ServiceJarCommand implements Callable<Integer> {
     @Mixin
     ProposeOptions proposal;
 
-    int run(Function<AdminClient, Action> proposed, Function<JarChanges, Action.ChangeJar> direct) {
+    int run(Function<AdminClient, Action> proposed, Function<JarManager, Action.ChangeJar> direct) {
         if (proposal.isRequested()) {
             return proposal.write(admin -> List.of(proposed.apply(admin)));
         }
         ServiceReport.Entry result;
         try (AdminSession session = options.connect()) {
-            JarChanges changes = new JarChanges(session);
+            JarManager changes = new JarManager(session);
             Action.ChangeJar change = direct.apply(changes);
             Quorum quorum = session.activeConfig(session.eraStatus()).quorum();
             proposal.risks().confirm(JarRisks.of(change, JarRisks.save(changes.reports(), quorum, Json.object())));
@@ -110,7 +110,7 @@ abstract class ServiceJarCommand implements Callable<Integer> {
         private Action.ChangeJar withOptions(HostedJar jar, int level, Action.ChangeJar plain) {
             Action.ChangeJar priced = minSteps > 0 ? plain.withMinSteps(minSteps) : plain;
             Action.ChangeJar change = unconfirmed ? priced.withoutConfirmation() : priced;
-            return requireApi(jar, level, JarChanges.requireSupported(change, level));
+            return requireApi(jar, level, JarManager.requireSupported(change, level));
         }
 
         private static Action.ChangeJar requireApi(HostedJar jar, int level, Action.ChangeJar change) {
@@ -125,7 +125,7 @@ abstract class ServiceJarCommand implements Callable<Integer> {
         }
 
         @Override
-        int run(Function<AdminClient, Action> proposed, Function<JarChanges, Action.ChangeJar> direct) {
+        int run(Function<AdminClient, Action> proposed, Function<JarManager, Action.ChangeJar> direct) {
             return super.run(
                     admin -> scan(admin.featureLevel(), proposed.apply(admin)),
                     changes -> scan(changes.featureLevel(), direct.apply(changes)));

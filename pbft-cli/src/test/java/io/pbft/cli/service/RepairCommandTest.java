@@ -15,7 +15,7 @@ import io.pbft.cli.run.BuiltInServices;
 import io.pbft.client.ClientConfig;
 import io.pbft.client.PbftClient;
 import io.pbft.client.admin.internal.AdminConnection;
-import io.pbft.client.admin.internal.JarChanges;
+import io.pbft.client.admin.internal.JarManager;
 import io.pbft.crypto.Bytes;
 import io.pbft.crypto.Digest;
 import io.pbft.crypto.Ed25519;
@@ -335,7 +335,7 @@ class RepairCommandTest {
                 return super.call(operation, type);
             }
         }) {
-            JarChanges changes = new JarChanges(admin);
+            JarManager changes = new JarManager(admin);
             var change = changes.activation(ServiceFiles.readPinned(nextJar).version());
             var unused = CompletableFuture.runAsync(() -> changes.apply(change, false));
             awaitHeldOutcomes();
@@ -361,7 +361,7 @@ class RepairCommandTest {
         try (PbftClient client = PbftClient.connect(ClientConfig.fromDirectory(dir, 0));
                 AdminConnection admin = new AdminConnection(cluster, keys, ClientConfig.DEADLINE)) {
             client.submit(TestJars.CALL).join();
-            JarChanges changes = new JarChanges(admin);
+            JarManager changes = new JarManager(admin);
             var change = changes.activation(ServiceFiles.readPinned(nextJar).version(), WorkLimits.DEFAULT);
             var unused = CompletableFuture.runAsync(() -> changes.apply(change.withoutConfirmation(), false));
             awaitHeldOutcomes();
@@ -411,7 +411,7 @@ class RepairCommandTest {
         run("put", "--dir", dir, "acknowledged", "kept");
         List<Bytes> keys = List.of(KeyFiles.readPrivate(dir.resolve("admin-0/key.pem")));
         try (AdminConnection admin = new AdminConnection(cluster, keys, ClientConfig.DEADLINE)) {
-            JarChanges changes = new JarChanges(admin);
+            JarManager changes = new JarManager(admin);
             var change = changes.activation(ServiceFiles.readPinned(nextJar).version());
             var unused = CompletableFuture.runAsync(() -> changes.apply(change, false));
             Eventually.holds(

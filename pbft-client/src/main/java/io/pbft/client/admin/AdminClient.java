@@ -6,7 +6,7 @@ import io.pbft.client.admin.internal.CharterAdoption;
 import io.pbft.client.admin.internal.ClientChanges;
 import io.pbft.client.admin.internal.DataRisks;
 import io.pbft.client.admin.internal.GrantQueries;
-import io.pbft.client.admin.internal.JarChanges;
+import io.pbft.client.admin.internal.JarManager;
 import io.pbft.client.admin.internal.PendingPlan;
 import io.pbft.client.admin.internal.ProposalStatusQuery;
 import io.pbft.client.admin.internal.Proposals;
@@ -187,7 +187,7 @@ public final class AdminClient implements AutoCloseable {
 
     /** Returns the pinned jar of each service that has one or was retired, as f + 1 replicas report it. */
     public List<JarVersion> activeJars() {
-        return new JarChanges(connection)
+        return new JarManager(connection)
                 .services().stream()
                         .flatMap(service -> service.toJarVersion().stream())
                         .toList();
@@ -198,7 +198,7 @@ public final class AdminClient implements AutoCloseable {
      * must be reachable and hold the jar.
      */
     public void activateJar(JarVersion jar) {
-        JarChanges changes = new JarChanges(connection);
+        JarManager changes = new JarManager(connection);
         Action.ChangeJar change = changes.activation(jar);
         requireAccepted(() -> DataRisks.ofActivation(changes, change));
         changes.apply(change, false);
@@ -206,7 +206,7 @@ public final class AdminClient implements AutoCloseable {
 
     /** Makes a service reject all requests until the jar with its next version is activated. The service keeps its data. */
     public void retireService(String service) {
-        JarChanges changes = new JarChanges(connection);
+        JarManager changes = new JarManager(connection);
         changes.apply(changes.retirement(service), false);
     }
 
@@ -378,28 +378,28 @@ public final class AdminClient implements AutoCloseable {
     @ApiStatus.Internal
     @SuppressWarnings("exports")
     public Action.ChangeJar jarActivation(JarVersion jar) {
-        return new JarChanges(connection).activation(jar);
+        return new JarManager(connection).activation(jar);
     }
 
     /** Internal. Returns the feature level that f + 1 replicas report. */
     @ApiStatus.Internal
     @SuppressWarnings("exports")
     public int featureLevel() {
-        return new JarChanges(connection).featureLevel();
+        return new JarManager(connection).featureLevel();
     }
 
     /** Returns the action that activates a jar with its own limits, which need feature level 4. */
     @ApiStatus.Internal
     @SuppressWarnings("exports")
     public Action.ChangeJar jarActivation(JarVersion jar, WorkLimits limits) {
-        return new JarChanges(connection).activation(jar, limits);
+        return new JarManager(connection).activation(jar, limits);
     }
 
     /** Returns the action for {@link #retireService}. */
     @ApiStatus.Internal
     @SuppressWarnings("exports")
     public Action.ChangeJar retirement(String service) {
-        return new JarChanges(connection).retirement(service);
+        return new JarManager(connection).retirement(service);
     }
 
     /**

@@ -11,7 +11,7 @@
  * <ol>
  *   <li>Each operator puts the jar into a directory that the replica's {@code JarStore} reads. Holding a jar runs none of
  *       its code.
- *   <li>{@code JarChanges} checks that enough replicas report the jar. A proposal or the administrators then submit an
+ *   <li>{@code JarManager} checks that enough replicas report the jar. A proposal or the administrators then submit an
  *       {@code Action.ChangeJar}, which the core passes to the driver in an {@code Effect.Execute}.
  *   <li>{@code ServiceVersions} calls {@code PinnedServices}, which checks that the change replaces the active version, and
  *       loads the jar in its own {@code JarClassLoader}. {@code Instrumenter} adds the counters of the work limits to its

@@ -93,7 +93,7 @@ public final class ClientChanges {
 
     /** Checks the feature level before a limit to operations is sent, because a replica of 0.9.0 would reject its whole batch. */
     public void requireOperationLimits() {
-        if (!Feature.OPERATION_LIMITS.isActiveAt(new JarChanges(connection).featureLevel())) {
+        if (!Feature.OPERATION_LIMITS.isActiveAt(new JarManager(connection).featureLevel())) {
             throw new AdminException(
                     Reason.UNSAFE,
                     "cannot limit a client to operations, because that needs feature level 7. Upgrade all replicas, and"

@@ -42,7 +42,7 @@ public final class DataRisks {
         List<String> risks = new ArrayList<>();
         for (Action action : proposal.actions()) {
             if (action instanceof Action.ChangeJar change) {
-                risks.addAll(ofActivation(new JarChanges(connection), change));
+                risks.addAll(ofActivation(new JarManager(connection), change));
             }
         }
         risks.addAll(ofActivations(proposal));
@@ -66,7 +66,7 @@ public final class DataRisks {
         if (!service.equals(FeatureLevel.SERVICE) || !Feature.GUARDED_SERVICES.isActiveAt(version)) {
             return List.of();
         }
-        JarChanges replicas = new JarChanges(connection);
+        JarManager replicas = new JarManager(connection);
         long hosts =
                 replicas.reports().stream().filter(ServiceReport::hasEmbedded).count();
         ClusterConfig cluster = connection.activeConfig(connection.eraStatus());
@@ -174,7 +174,7 @@ public final class DataRisks {
     }
 
     /** Returns the risks of a change to a jar, according to the reports that {@code jars} has collected. */
-    public static List<String> ofActivation(JarChanges jars, Action.ChangeJar change) {
+    public static List<String> ofActivation(JarManager jars, Action.ChangeJar change) {
         Optional<Entry> active = jars.find(change.next().service());
         Optional<JarRules> rules = active.flatMap(jars::rules);
         return ofActivation(

@@ -154,7 +154,7 @@ public record ProposalStatusQuery(AdminConnection connection, Proposal proposal)
     }
 
     private Optional<Entry> service(String name) {
-        return new JarChanges(connection).find(name);
+        return new JarManager(connection).find(name);
     }
 
     /** Returns -1 if too few replicas report the service. */

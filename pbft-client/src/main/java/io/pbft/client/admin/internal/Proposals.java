@@ -174,8 +174,8 @@ public final class Proposals {
     /** Checks that the proposal would not stall the cluster. */
     private void requireSafe(ClusterConfig active, Proposal proposal) {
         if (proposal.actions().get(0) instanceof Action.ChangeJar change) {
-            JarChanges changes = new JarChanges(connection);
-            JarChanges.requireSupported(change, changes.featureLevel());
+            JarManager changes = new JarManager(connection);
+            JarManager.requireSupported(change, changes.featureLevel());
             changes.requireReady(change.next());
             change.limits().ifPresent(limits -> changes.requireLimitsActive(change.next()));
         }

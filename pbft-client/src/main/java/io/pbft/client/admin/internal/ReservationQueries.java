@@ -39,7 +39,7 @@ public record ReservationQueries(AdminConnection connection) {
     }
 
     public Optional<Reservations> read() {
-        return read(new JarChanges(connection).services());
+        return read(new JarManager(connection).services());
     }
 
     /** Below feature level 4, this misses the keys that a rotation, an expulsion or a successor has retired. */

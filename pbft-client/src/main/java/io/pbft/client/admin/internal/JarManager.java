@@ -23,12 +23,12 @@ import org.jspecify.annotations.Nullable;
  * Reads the active services, and adds, upgrades and retires those with pinned jars. It reads the replicas' status, because
  * no administrative operation lists the services.
  */
-public final class JarChanges {
+public final class JarManager {
     private final AdminConnection connection;
     private final ClusterConfig activeConfig;
     private final Map<Integer, ReplicaSummary> summaries;
 
-    public JarChanges(AdminConnection connection) {
+    public JarManager(AdminConnection connection) {
         this.connection = connection;
         this.activeConfig = connection.activeConfig(connection.eraStatus());
         this.summaries = connection.replicaSummaries(activeConfig);
