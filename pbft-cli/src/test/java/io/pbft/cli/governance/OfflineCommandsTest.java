@@ -43,6 +43,7 @@ import java.util.Base64;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
+import java.util.stream.Stream;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
@@ -439,7 +440,9 @@ class OfflineCommandsTest {
                     .isEqualTo(actions.get(0).kind() == Action.Kind.ERA);
         });
         assertThat(expected.keySet().stream().flatMap(List::stream).<Class<?>>map(Object::getClass))
-                .contains(Action.class.getPermittedSubclasses());
+                .containsAll(Stream.of(Action.class.getPermittedSubclasses())
+                        .flatMap(kind -> Stream.of(kind.getPermittedSubclasses()))
+                        .toList());
     }
 
     @Test

@@ -13,11 +13,17 @@ import io.pbft.protocol.membership.JarRules;
 import io.pbft.protocol.service.JarVersion;
 import io.pbft.protocol.service.Timer;
 import io.pbft.protocol.service.WorkLimits;
+import java.util.Locale;
 import java.util.Optional;
 import java.util.Set;
 import org.jetbrains.annotations.ApiStatus;
 
-/** One step of a {@link Proposal}. Constructors throw {@link IllegalArgumentException} for an invalid value. */
+/**
+ * One step of a {@link Proposal}. Constructors throw {@link IllegalArgumentException} for an invalid value.
+ *
+ * <p>Handlers switch over the sealed subtypes without a default branch, so a new action breaks the build until every handler
+ * of its kind covers it.
+ */
 @ApiStatus.Internal
 @SuppressWarnings("exports")
 public sealed interface Action {
@@ -30,211 +36,161 @@ public sealed interface Action {
         SERVICE
     }
 
+    /** An action of the kind {@link Kind#ERA}. */
+    @ApiStatus.Internal
+    @SuppressWarnings("exports")
+    sealed interface Era extends Action {}
+
+    /** An action of the kind {@link Kind#CLIENT}. */
+    @ApiStatus.Internal
+    @SuppressWarnings("exports")
+    sealed interface Client extends Action {}
+
+    /** An action of the kind {@link Kind#SERVICE}. */
+    @ApiStatus.Internal
+    @SuppressWarnings("exports")
+    sealed interface Service extends Action {}
+
     default Kind kind() {
-        return type().kind();
+        return switch (this) {
+            case Era _ -> Kind.ERA;
+            case Client _ -> Kind.CLIENT;
+            case Service _ -> Kind.SERVICE;
+        };
     }
 
-    /** Returns the type on which pbft's own handlers switch. The result is internal. */
-    ActionType type();
+    /**
+     * Returns the constant that is named after this action's record. Only stored jars call this method.
+     *
+     * @throws IllegalArgumentException if the action is newer than {@link ActionType}
+     */
+    default ActionType type() {
+        String name = getClass().getSimpleName().replaceAll("\\B[A-Z]", "_$0").toUpperCase(Locale.ROOT);
+        return switch (this) {
+            case Era _ -> ActionType.Era.valueOf(name);
+            case Client _ -> ActionType.Client.valueOf(name);
+            case Service _ -> ActionType.Service.valueOf(name);
+        };
+    }
 
     /** Adds an organization. {@link AddReplica} adds its replicas. */
-    record Admit(String name, PublicKey approvalKey, PublicKey operatorKey) implements Action {
+    record Admit(String name, PublicKey approvalKey, PublicKey operatorKey) implements Era {
         public Admit {
             Fields.requireOrganizationName(name);
-        }
-
-        @Override
-        public ActionType type() {
-            return ActionType.Era.ADMIT;
         }
     }
 
     /** Removes an organization with its replicas and recovery agents, and revokes its clients. */
-    record Expel(String name) implements Action {
+    record Expel(String name) implements Era {
         public Expel {
             Fields.requireOrganizationName(name);
-        }
-
-        @Override
-        public ActionType type() {
-            return ActionType.Era.EXPEL;
         }
     }
 
     /** Sets the number of organizations that must approve later proposals. */
-    record SetThreshold(int threshold) implements Action {
+    record SetThreshold(int threshold) implements Era {
         public SetThreshold {
             Fields.requireRange("threshold", threshold, 0, Integer.MAX_VALUE);
-        }
-
-        @Override
-        public ActionType type() {
-            return ActionType.Era.SET_THRESHOLD;
         }
     }
 
     /** Replaces one or both keys of an organization. */
-    record SetKeys(String name, PublicKey approvalKey, PublicKey operatorKey) implements Action {
+    record SetKeys(String name, PublicKey approvalKey, PublicKey operatorKey) implements Era {
         public SetKeys {
             Fields.requireOrganizationName(name);
-        }
-
-        @Override
-        public ActionType type() {
-            return ActionType.Era.SET_KEYS;
         }
     }
 
     /** Adds a replica. The whole proposal waits until that replica has copied the state. */
-    record AddReplica(String owner, ReplicaInfo replica) implements Action {
+    record AddReplica(String owner, ReplicaInfo replica) implements Era {
         public AddReplica {
             Fields.requireOrganizationName(owner);
             Fields.requireReplicaId(replica.id());
             Fields.requireAddress(replica.host(), replica.port());
         }
-
-        @Override
-        public ActionType type() {
-            return ActionType.Era.ADD_REPLICA;
-        }
     }
 
     /** Removes a replica and its recovery agent. */
-    record RemoveReplica(int id) implements Action {
+    record RemoveReplica(int id) implements Era {
         public RemoveReplica {
             Fields.requireReplicaId(id);
-        }
-
-        @Override
-        public ActionType type() {
-            return ActionType.Era.REMOVE_REPLICA;
         }
     }
 
     /** Changes a replica's address. */
-    record MoveReplica(int id, String host, int port) implements Action {
+    record MoveReplica(int id, String host, int port) implements Era {
         public MoveReplica {
             Fields.requireReplicaId(id);
             Fields.requireAddress(host, port);
         }
-
-        @Override
-        public ActionType type() {
-            return ActionType.Era.MOVE_REPLICA;
-        }
     }
 
     /** Replaces a replica's key. */
-    record SetReplicaKey(int id, PublicKey key) implements Action {
+    record SetReplicaKey(int id, PublicKey key) implements Era {
         public SetReplicaKey {
             Fields.requireReplicaId(id);
-        }
-
-        @Override
-        public ActionType type() {
-            return ActionType.Era.SET_REPLICA_KEY;
         }
     }
 
     /** Sets one of the {@link io.pbft.protocol.ProtocolParameters}. */
-    record SetParameter(String name, int value) implements Action {
+    record SetParameter(String name, int value) implements Era {
         public SetParameter {
             Fields.require(name, "[A-Za-z]{1,64}", "a parameter's name has only letters");
             Fields.requireRange("value", value, 0, Integer.MAX_VALUE);
         }
-
-        @Override
-        public ActionType type() {
-            return ActionType.Era.SET_PARAMETER;
-        }
     }
 
     /** Sets the times of proactive recovery. A period of 0 disables it and removes all agents. */
-    record SetRecovery(int periodSeconds, int keyLifetimeSeconds) implements Action {
+    record SetRecovery(int periodSeconds, int keyLifetimeSeconds) implements Era {
         public SetRecovery {
             Fields.requireRange("periodSeconds", periodSeconds, 0, Integer.MAX_VALUE);
             Fields.requireRange("keyLifetimeSeconds", keyLifetimeSeconds, 0, Integer.MAX_VALUE);
         }
-
-        @Override
-        public ActionType type() {
-            return ActionType.Era.SET_RECOVERY;
-        }
     }
 
     /** Registers or replaces a replica's recovery key. */
-    record SetRecoveryAgent(int replica, PublicKey key) implements Action {
+    record SetRecoveryAgent(int replica, PublicKey key) implements Era {
         public SetRecoveryAgent {
             Fields.requireReplicaId(replica);
-        }
-
-        @Override
-        public ActionType type() {
-            return ActionType.Era.SET_RECOVERY_AGENT;
         }
     }
 
     /** Removes a replica's recovery agent. */
-    record RemoveRecoveryAgent(int replica) implements Action {
+    record RemoveRecoveryAgent(int replica) implements Era {
         public RemoveRecoveryAgent {
             Fields.requireReplicaId(replica);
-        }
-
-        @Override
-        public ActionType type() {
-            return ActionType.Era.REMOVE_RECOVERY_AGENT;
         }
     }
 
     /** Registers a client under the next free ID. A quota of 0 means none. */
-    record AddClient(ClientRecord client, long quotaBytes) implements Action {
+    record AddClient(ClientRecord client, long quotaBytes) implements Client {
         public AddClient {
             client.requireProposable();
             Fields.requireRange("quotaBytes", quotaBytes, 0, Long.MAX_VALUE);
         }
-
-        @Override
-        public ActionType type() {
-            return ActionType.Client.ADD_CLIENT;
-        }
     }
 
     /** Replaces a client's key, name, owner or permissions, unless the client differs from {@code before}. */
-    record UpdateClient(int id, ClientRecord before, ClientRecord after) implements Action {
+    record UpdateClient(int id, ClientRecord before, ClientRecord after) implements Client {
         public UpdateClient {
             Fields.requireClientId(id);
             after.requireProposable();
         }
-
-        @Override
-        public ActionType type() {
-            return ActionType.Client.UPDATE_CLIENT;
-        }
     }
 
     /** Revokes a client of the given owner. The owner's approval is sufficient. */
-    record RevokeClient(int id, String owner) implements Action {
+    record RevokeClient(int id, String owner) implements Client {
         public RevokeClient {
             Fields.requireClientId(id);
             Fields.requireOwner(owner);
         }
-
-        @Override
-        public ActionType type() {
-            return ActionType.Client.REVOKE_CLIENT;
-        }
     }
 
     /** Sets a client's storage quota. A quota of 0 means none. */
-    record SetQuota(int id, long quotaBytes) implements Action {
+    record SetQuota(int id, long quotaBytes) implements Client {
         public SetQuota {
             Fields.requireClientId(id);
             Fields.requireRange("quotaBytes", quotaBytes, 0, Long.MAX_VALUE);
-        }
-
-        @Override
-        public ActionType type() {
-            return ActionType.Client.SET_QUOTA;
         }
     }
 
@@ -243,37 +199,22 @@ public sealed interface Action {
      *
      * @param organization the name, or an empty string to set the default for all organizations without a budget of their own
      */
-    record SetLedgerBudget(String organization, long bytesPerDay) implements Action {
+    record SetLedgerBudget(String organization, long bytesPerDay) implements Client {
         public SetLedgerBudget {
             Fields.requireOwner(organization);
             if (bytesPerDay != 0) {
                 Fields.requireRange("bytesPerDay", bytesPerDay, LedgerBudget.BYTES_PER_DAY_MIN, Long.MAX_VALUE);
             }
         }
-
-        @Override
-        public ActionType type() {
-            return ActionType.Client.SET_LEDGER_BUDGET;
-        }
     }
 
     /** Sets or replaces an organization's grant, and revokes the grant's clients whose permissions exceed the new one. */
-    record SetGrant(Grant grant) implements Action {
-        @Override
-        public ActionType type() {
-            return ActionType.Client.SET_GRANT;
-        }
-    }
+    record SetGrant(Grant grant) implements Client {}
 
     /** Removes an organization's grant, and revokes the clients that were added under it. */
-    record WithdrawGrant(String organization) implements Action {
+    record WithdrawGrant(String organization) implements Client {
         public WithdrawGrant {
             Fields.requireOrganizationName(organization);
-        }
-
-        @Override
-        public ActionType type() {
-            return ActionType.Client.WITHDRAW_GRANT;
         }
     }
 
@@ -283,7 +224,7 @@ public sealed interface Action {
      *
      * @param identity the member's name, such as {@code west}, or that name with a generation, such as {@code west.2}
      */
-    record RestoreIdentity(String identity) implements Action {
+    record RestoreIdentity(String identity) implements Client {
         public RestoreIdentity {
             Fields.require(identity, "[^.]*(\\.([2-9]|[1-9][0-9]{1,8}))?", "an identity has the form west or west.2");
             Fields.requireOrganizationName(identity.replaceFirst("\\..*", ""));
@@ -297,11 +238,6 @@ public sealed interface Action {
         public int generation() {
             return identity.contains(".") ? Integer.parseInt(identity.substring(identity.indexOf('.') + 1)) : 1;
         }
-
-        @Override
-        public ActionType type() {
-            return ActionType.Client.RESTORE_IDENTITY;
-        }
     }
 
     /**
@@ -311,7 +247,7 @@ public sealed interface Action {
      * @param keyProof the signature of the client's key. A key can be registered only once, so without this proof an organization
      *     could block an admission or rotation by claiming the published key
      */
-    record UseGrant(String organization, Signature keyProof) implements Action {
+    record UseGrant(String organization, Signature keyProof) implements Client {
         public UseGrant {
             Fields.requireOrganizationName(organization);
         }
@@ -329,24 +265,14 @@ public sealed interface Action {
             return Approvals.signingPayload(
                     Bytes.utf8("pbft.client-key.v1").toByteArray(), clusterId, out -> Fields.put(out, organization));
         }
-
-        @Override
-        public ActionType type() {
-            return ActionType.Client.USE_GRANT;
-        }
     }
 
     /** Activates a later version of a service, if {@code fromVersion} is active. */
-    record ActivateService(String service, int fromVersion, int toVersion) implements Action {
+    record ActivateService(String service, int fromVersion, int toVersion) implements Service {
         public ActivateService {
             Fields.requireServiceName(service);
             Fields.requireRange("fromVersion", fromVersion, 0, Integer.MAX_VALUE);
             Fields.requireRange("toVersion", toVersion, fromVersion + 1L, Integer.MAX_VALUE);
-        }
-
-        @Override
-        public ActionType type() {
-            return ActionType.Service.ACTIVATE_SERVICE;
         }
     }
 
@@ -363,7 +289,7 @@ public sealed interface Action {
      */
     record ChangeJar(
             JarVersion next, Digest replaced, Optional<WorkLimits> limits, boolean confirmsOutcomes, int minSteps)
-            implements Action {
+            implements Service {
         @ApiStatus.Internal
         @SuppressWarnings("exports")
         public ChangeJar {
@@ -427,40 +353,25 @@ public sealed interface Action {
         public int previousVersion() {
             return next.isRetired() ? next.version() : next.version() - 1;
         }
-
-        @Override
-        public ActionType type() {
-            return ActionType.Service.CHANGE_JAR;
-        }
     }
 
     /** Replaces the given revision of the {@link io.pbft.protocol.ClusterSettings}. */
-    record ChangeSettings(long revision, long limitBytes, Set<BuiltInService> disabled) implements Action {
+    record ChangeSettings(long revision, long limitBytes, Set<BuiltInService> disabled) implements Service {
         public ChangeSettings {
             Fields.requireRange("revision", revision, 0, Long.MAX_VALUE);
             Fields.requireRange("limitBytes", limitBytes, 0, Long.MAX_VALUE);
             disabled = BuiltInService.fromMask(BuiltInService.toMask(disabled));
         }
-
-        @Override
-        public ActionType type() {
-            return ActionType.Service.CHANGE_SETTINGS;
-        }
     }
 
     /** Cancels a client's timer, or up to 1,024 of its timers if the name is empty. */
-    record CancelTimers(int client, String name) implements Action {
+    record CancelTimers(int client, String name) implements Service {
         public CancelTimers {
             Fields.requireClientId(client);
             Fields.require(
                     name,
                     "[ -~]{0," + Timer.NAME_BYTES_MAX + "}",
                     "a proposal can name only a timer with a short name in printable ASCII");
-        }
-
-        @Override
-        public ActionType type() {
-            return ActionType.Service.CANCEL_TIMERS;
         }
     }
 }

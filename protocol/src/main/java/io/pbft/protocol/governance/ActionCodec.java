@@ -13,7 +13,6 @@ import io.pbft.protocol.wire.WireReader;
 import io.pbft.protocol.wire.WireWriter;
 import java.util.List;
 import java.util.Optional;
-import java.util.function.Function;
 import java.util.stream.Stream;
 
 /** Encodes an {@link Action} as its code, followed by its fields. */
@@ -41,71 +40,34 @@ final class ActionCodec {
     }
 
     private static List<Object> codeAndFields(Action action) {
-        return switch (action.kind()) {
-            case ERA -> eraFields(action);
-            case CLIENT -> clientFields(action);
-            case SERVICE -> serviceFields(action);
-        };
-    }
-
-    private static List<Object> eraFields(Action action) {
-        return switch ((ActionType.Era) action.type()) {
-            case ADMIT ->
-                fields((Action.Admit) action, it -> List.of(1, it.name(), it.approvalKey(), it.operatorKey()));
-            case EXPEL -> fields((Action.Expel) action, it -> List.of(2, it.name()));
-            case SET_THRESHOLD -> fields((Action.SetThreshold) action, it -> List.of(3, it.threshold()));
-            case SET_KEYS ->
-                fields((Action.SetKeys) action, it -> List.of(4, it.name(), it.approvalKey(), it.operatorKey()));
-            case ADD_REPLICA ->
-                fields(
-                        (Action.AddReplica) action,
-                        it -> List.of(
-                                5,
-                                it.owner(),
-                                it.replica().id(),
-                                it.replica().host(),
-                                it.replica().port(),
-                                it.replica().publicKey()));
-            case REMOVE_REPLICA -> fields((Action.RemoveReplica) action, it -> List.of(6, it.id()));
-            case MOVE_REPLICA -> fields((Action.MoveReplica) action, it -> List.of(7, it.id(), it.host(), it.port()));
-            case SET_REPLICA_KEY -> fields((Action.SetReplicaKey) action, it -> List.of(8, it.id(), it.key()));
-            case SET_PARAMETER -> fields((Action.SetParameter) action, it -> List.of(9, it.name(), it.value()));
-            case SET_RECOVERY ->
-                fields((Action.SetRecovery) action, it -> List.of(10, it.periodSeconds(), it.keyLifetimeSeconds()));
-            case SET_RECOVERY_AGENT ->
-                fields((Action.SetRecoveryAgent) action, it -> List.of(11, it.replica(), it.key()));
-            case REMOVE_RECOVERY_AGENT -> fields((Action.RemoveRecoveryAgent) action, it -> List.of(12, it.replica()));
-        };
-    }
-
-    private static List<Object> clientFields(Action action) {
-        return switch ((ActionType.Client) action.type()) {
-            case ADD_CLIENT -> fields((Action.AddClient) action, it -> List.of(13, it.client(), it.quotaBytes()));
-            case UPDATE_CLIENT ->
-                fields((Action.UpdateClient) action, it -> List.of(14, it.id(), it.before(), it.after()));
-            case REVOKE_CLIENT -> fields((Action.RevokeClient) action, it -> List.of(15, it.id(), it.owner()));
-            case SET_QUOTA -> fields((Action.SetQuota) action, it -> List.of(16, it.id(), it.quotaBytes()));
-            case SET_LEDGER_BUDGET ->
-                fields((Action.SetLedgerBudget) action, it -> List.of(21, it.organization(), it.bytesPerDay()));
-            case SET_GRANT -> fields((Action.SetGrant) action, it -> List.of(22, it.grant()));
-            case WITHDRAW_GRANT -> fields((Action.WithdrawGrant) action, it -> List.of(23, it.organization()));
-            case RESTORE_IDENTITY -> fields((Action.RestoreIdentity) action, it -> List.of(26, it.identity()));
-            case USE_GRANT -> fields((Action.UseGrant) action, it -> List.of(24, it.organization(), it.keyProof()));
-        };
-    }
-
-    private static List<Object> serviceFields(Action action) {
-        return switch ((ActionType.Service) action.type()) {
-            case ACTIVATE_SERVICE ->
-                fields(
-                        (Action.ActivateService) action,
-                        it -> List.of(17, it.service(), it.fromVersion(), it.toVersion()));
-            case CHANGE_JAR -> jarFields((Action.ChangeJar) action);
-            case CHANGE_SETTINGS ->
-                fields(
-                        (Action.ChangeSettings) action,
-                        it -> List.of(18, it.revision(), it.limitBytes(), BuiltInService.toMask(it.disabled())));
-            case CANCEL_TIMERS -> fields((Action.CancelTimers) action, it -> List.of(19, it.client(), it.name()));
+        return switch (action) {
+            case Action.Admit it -> List.of(1, it.name(), it.approvalKey(), it.operatorKey());
+            case Action.Expel it -> List.of(2, it.name());
+            case Action.SetThreshold it -> List.of(3, it.threshold());
+            case Action.SetKeys it -> List.of(4, it.name(), it.approvalKey(), it.operatorKey());
+            case Action.AddReplica(String owner, ReplicaInfo it) ->
+                List.of(5, owner, it.id(), it.host(), it.port(), it.publicKey());
+            case Action.RemoveReplica it -> List.of(6, it.id());
+            case Action.MoveReplica it -> List.of(7, it.id(), it.host(), it.port());
+            case Action.SetReplicaKey it -> List.of(8, it.id(), it.key());
+            case Action.SetParameter it -> List.of(9, it.name(), it.value());
+            case Action.SetRecovery it -> List.of(10, it.periodSeconds(), it.keyLifetimeSeconds());
+            case Action.SetRecoveryAgent it -> List.of(11, it.replica(), it.key());
+            case Action.RemoveRecoveryAgent it -> List.of(12, it.replica());
+            case Action.AddClient it -> List.of(13, it.client(), it.quotaBytes());
+            case Action.UpdateClient it -> List.of(14, it.id(), it.before(), it.after());
+            case Action.RevokeClient it -> List.of(15, it.id(), it.owner());
+            case Action.SetQuota it -> List.of(16, it.id(), it.quotaBytes());
+            case Action.ActivateService it -> List.of(17, it.service(), it.fromVersion(), it.toVersion());
+            case Action.ChangeSettings it ->
+                List.of(18, it.revision(), it.limitBytes(), BuiltInService.toMask(it.disabled()));
+            case Action.CancelTimers it -> List.of(19, it.client(), it.name());
+            case Action.ChangeJar it -> jarFields(it);
+            case Action.SetLedgerBudget it -> List.of(21, it.organization(), it.bytesPerDay());
+            case Action.SetGrant it -> List.of(22, it.grant());
+            case Action.WithdrawGrant it -> List.of(23, it.organization());
+            case Action.UseGrant it -> List.of(24, it.organization(), it.keyProof());
+            case Action.RestoreIdentity it -> List.of(26, it.identity());
         };
     }
 
@@ -119,11 +81,6 @@ final class ActionCodec {
         return it.limits()
                 .map(limits -> List.<Object>of(code, it.next(), it.replaced(), limits.steps(), limits.depth()))
                 .orElse(List.of(20, it.next(), it.replaced()));
-    }
-
-    /** Gives the cast action a name, which a case expression cannot do. */
-    private static <A extends Action> List<Object> fields(A action, Function<A, List<Object>> encoder) {
-        return encoder.apply(action);
     }
 
     static Action read(WireReader in) {

@@ -3,8 +3,8 @@ package io.pbft.protocol.governance;
 import org.jetbrains.annotations.ApiStatus;
 
 /**
- * Internal. Identifies the record of an {@link Action}, with one enum for each {@link Action.Kind}. Switches over these enums
- * have no default branch, so a new action breaks the build until every handler of its kind covers it.
+ * The result of {@link Action#type}, to which stored jars may link. It is frozen with the actions of release 0.10.0, so a new
+ * action gets no constant. pbft itself switches over the records of {@link Action}.
  */
 @ApiStatus.Internal
 @SuppressWarnings("exports")

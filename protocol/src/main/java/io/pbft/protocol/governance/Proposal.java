@@ -95,6 +95,13 @@ public record Proposal(Digest clusterId, Digest charterId, long nonce, long expi
         return actions.get(0).kind();
     }
 
+    /** Internal. Returns the actions of the given type, in order. */
+    @ApiStatus.Internal
+    @SuppressWarnings("exports")
+    public <A extends Action> List<A> actions(Class<A> type) {
+        return actions.stream().filter(type::isInstance).map(type::cast).toList();
+    }
+
     /** Internal. Returns whether the proposal has an action for clients that release 0.5.0 added. */
     @ApiStatus.Internal
     @SuppressWarnings("exports")

@@ -1,11 +1,11 @@
 package io.pbft.protocol.membership;
 
+import io.pbft.crypto.PublicKey;
 import io.pbft.protocol.ClusterConfig.ReplicaInfo;
 import io.pbft.protocol.Limits;
 import io.pbft.protocol.ProtocolParameters;
 import io.pbft.protocol.Quorum;
 import io.pbft.protocol.governance.Action;
-import io.pbft.protocol.governance.ActionType;
 import io.pbft.protocol.governance.Charter;
 import io.pbft.protocol.governance.Organization;
 import io.pbft.protocol.governance.Proposal;
@@ -45,61 +45,40 @@ final class NextEra {
     }
 
     void apply(Action action) {
-        require(action.kind() == Action.Kind.ERA, "a change to clients or services does not start an era");
-        switch ((ActionType.Era) action.type()) {
-            case ADMIT -> admit((Action.Admit) action);
-            case EXPEL -> {
-                Action.Expel expel = (Action.Expel) action;
-                replicasOf(organization(expel.name()).name()).forEach(this::removeReplica);
-                organizations.remove(expel.name());
+        switch (action) {
+            case Action.Admit admit -> admit(admit);
+            case Action.Expel(String name) -> {
+                replicasOf(organization(name).name()).forEach(this::removeReplica);
+                organizations.remove(name);
             }
-            case SET_THRESHOLD -> threshold = ((Action.SetThreshold) action).threshold();
-            case SET_KEYS -> {
-                Action.SetKeys set = (Action.SetKeys) action;
-                int id = organization(set.name()).id();
+            case Action.SetThreshold set -> threshold = set.threshold();
+            case Action.SetKeys(String name, PublicKey approvalKey, PublicKey operatorKey) ->
                 organizations.put(
-                        set.name(), new Organization(id, set.name(), set.approvalKey(), set.operatorKey(), List.of()));
+                        name, new Organization(organization(name).id(), name, approvalKey, operatorKey, List.of()));
+            case Action.AddReplica add -> addReplica(add);
+            case Action.RemoveReplica(int id) -> removeReplica(replica(id).id());
+            case Action.MoveReplica(int id, String host, int port) ->
+                replicas.put(id, new ReplicaInfo(id, host, port, replica(id).publicKey()));
+            case Action.SetReplicaKey(int id, PublicKey key) -> {
+                ReplicaInfo old = replica(id);
+                replicas.put(id, new ReplicaInfo(id, old.host(), old.port(), key));
             }
-            case ADD_REPLICA -> addReplica((Action.AddReplica) action);
-            case REMOVE_REPLICA ->
-                removeReplica(replica(((Action.RemoveReplica) action).id()).id());
-            case MOVE_REPLICA -> {
-                Action.MoveReplica move = (Action.MoveReplica) action;
-                replicas.put(
-                        move.id(),
-                        new ReplicaInfo(
-                                move.id(),
-                                move.host(),
-                                move.port(),
-                                replica(move.id()).publicKey()));
+            case Action.SetParameter(String name, int value) -> {
+                int index = ParameterValues.names().indexOf(name);
+                require(index >= 0, "there is no parameter " + name);
+                parameters[index] = value;
             }
-            case SET_REPLICA_KEY -> {
-                Action.SetReplicaKey set = (Action.SetReplicaKey) action;
-                ReplicaInfo old = replica(set.id());
-                replicas.put(old.id(), new ReplicaInfo(old.id(), old.host(), old.port(), set.key()));
-            }
-            case SET_PARAMETER -> {
-                Action.SetParameter set = (Action.SetParameter) action;
-                int index = ParameterValues.names().indexOf(set.name());
-                require(index >= 0, "there is no parameter " + set.name());
-                parameters[index] = set.value();
-            }
-            case SET_RECOVERY -> {
-                Action.SetRecovery set = (Action.SetRecovery) action;
+            case Action.SetRecovery set -> {
                 periodSeconds = set.periodSeconds();
                 keyLifetimeSeconds = set.keyLifetimeSeconds();
                 agents.keySet().removeIf(replica -> set.periodSeconds() == 0);
             }
-            case SET_RECOVERY_AGENT -> {
-                Action.SetRecoveryAgent set = (Action.SetRecoveryAgent) action;
-                agents.put(replica(set.replica()).id(), new RecoveryPolicy.Agent(set.replica(), set.key(), timeMillis));
-            }
-            case REMOVE_RECOVERY_AGENT -> {
-                Action.RemoveRecoveryAgent remove = (Action.RemoveRecoveryAgent) action;
-                require(
-                        agents.remove(remove.replica()) != null,
-                        "replica " + remove.replica() + " has no recovery agent");
-            }
+            case Action.SetRecoveryAgent(int id, PublicKey key) ->
+                agents.put(replica(id).id(), new RecoveryPolicy.Agent(id, key, timeMillis));
+            case Action.RemoveRecoveryAgent(int id) ->
+                require(agents.remove(id) != null, "replica " + id + " has no recovery agent");
+            case Action.Client _, Action.Service _ ->
+                throw new IllegalArgumentException("a change to clients or services does not start an era");
         }
     }
 

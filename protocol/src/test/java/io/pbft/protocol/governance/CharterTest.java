@@ -110,7 +110,7 @@ class CharterTest {
     }
 
     @Test
-    void everyActionSurvivesItsEncoding() {
+    void firstActionsHaveFixedEncodings() {
         ClientRecord client =
                 new ClientRecord(key("client"), "billing", "a", new Rights(true, List.of(Bytes.utf8("a/"))));
         List<Action> actions = List.of(
@@ -141,8 +141,7 @@ class CharterTest {
         }
         Descriptor.Signed signed = descriptor("a").sign(signer("a"));
 
-        // Later actions have their own tests, so that the digest below still covers only the released formats.
-        assertThat(actions).hasSize(Action.class.getPermittedSubclasses().length - 6);
+        // The digest below covers the actions of the first charters. ActionTest covers all actions.
         assertThat(Descriptor.Signed.decode(signed.encode())).isEqualTo(signed);
         assertThat(signed.isSigned(SCHEME)).isTrue();
         all.digest(genesis.charter().id());

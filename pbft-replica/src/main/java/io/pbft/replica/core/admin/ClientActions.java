@@ -5,7 +5,6 @@ import io.pbft.crypto.Bytes;
 import io.pbft.crypto.PublicKey;
 import io.pbft.protocol.Limits;
 import io.pbft.protocol.governance.Action;
-import io.pbft.protocol.governance.ActionType;
 import io.pbft.protocol.governance.Charter;
 import io.pbft.protocol.governance.ClientRecord;
 import io.pbft.protocol.governance.GrantStatus;
@@ -65,11 +64,12 @@ final class ClientActions {
         if (proposal.limitsOperations() && !acceptsOperationLimits) {
             return Verdict.NOT_POSSIBLE;
         }
+        List<Action.Client> actions = proposal.actions(Action.Client.class);
         Action.UseGrant use = proposal.grantUse().orElse(null);
         if (use == null) {
-            return apply(proposal.actions(), proposal.expiresMillis());
+            return apply(actions, proposal.expiresMillis());
         }
-        Action change = proposal.actions().get(1);
+        Action.Client change = actions.get(1);
         GrantStatus status = grants.of(use.organization()).orElse(null);
         if (status == null || status.obstacle(change).isPresent()) {
             return Verdict.NOT_POSSIBLE;
@@ -82,18 +82,16 @@ final class ClientActions {
         return verdict;
     }
 
-    private Verdict apply(List<Action> actions, long expiresMillis) {
+    private Verdict apply(List<Action.Client> actions, long expiresMillis) {
         TreeMap<Integer, Registration> changed = new TreeMap<>();
         TreeMap<Integer, Long> quotas = new TreeMap<>();
-        List<Action.SetLedgerBudget> budgets = new ArrayList<>();
         int nextId = registrations.nextClientId();
-        for (Action action : actions) {
+        for (Action.Client action : actions) {
             if (grants.forbid(action)) {
                 return Verdict.NOT_POSSIBLE;
             }
-            Verdict verdict = switch ((ActionType.Client) action.type()) {
-                case ADD_CLIENT -> {
-                    Action.AddClient add = (Action.AddClient) action;
+            Verdict verdict = switch (action) {
+                case Action.AddClient add -> {
                     if (add.quotaBytes() > 0) {
                         quotas.put(nextId, add.quotaBytes());
                     }
@@ -101,26 +99,20 @@ final class ClientActions {
                             ? stage(nextId++, add.client(), null, changed)
                             : Verdict.NOT_POSSIBLE;
                 }
-                case UPDATE_CLIENT -> stageUpdate((Action.UpdateClient) action, changed);
-                case REVOKE_CLIENT -> stageRevocation((Action.RevokeClient) action, changed);
-                case SET_QUOTA -> {
-                    Action.SetQuota set = (Action.SetQuota) action;
+                case Action.UpdateClient update -> stageUpdate(update, changed);
+                case Action.RevokeClient revoke -> stageRevocation(revoke, changed);
+                case Action.SetQuota set -> {
                     quotas.put(set.id(), set.quotaBytes());
                     yield registrations.get(set.id()) == null ? Verdict.OUTDATED : Verdict.DONE;
                 }
-                case SET_LEDGER_BUDGET -> {
-                    Action.SetLedgerBudget set = (Action.SetLedgerBudget) action;
-                    budgets.add(set);
-                    yield possibleIf(set.organization().isEmpty() || isMember(set.organization()));
-                }
-                case SET_GRANT ->
-                    possibleIf(isMember(((Action.SetGrant) action).grant().organization()));
-                case WITHDRAW_GRANT -> {
-                    Action.WithdrawGrant withdraw = (Action.WithdrawGrant) action;
-                    yield grants.of(withdraw.organization()).isPresent() ? Verdict.DONE : Verdict.OUTDATED;
-                }
-                case RESTORE_IDENTITY -> possibleIf(identities.permits((Action.RestoreIdentity) action));
-                case USE_GRANT -> throw new InvariantViolation("only a proposal's first action can use a grant");
+                case Action.SetLedgerBudget set ->
+                    possibleIf(set.organization().isEmpty() || isMember(set.organization()));
+                case Action.SetGrant set -> possibleIf(isMember(set.grant().organization()));
+                case Action.WithdrawGrant withdraw ->
+                    grants.of(withdraw.organization()).isPresent() ? Verdict.DONE : Verdict.OUTDATED;
+                case Action.RestoreIdentity restore -> possibleIf(identities.permits(restore));
+                case Action.UseGrant _ ->
+                    throw new InvariantViolation("only a proposal's first action can use a grant");
             };
             if (verdict != Verdict.DONE) {
                 return verdict;
@@ -128,10 +120,30 @@ final class ClientActions {
         }
         changed.values().forEach(next -> register(new Change.Approved(new Change(next, expiresMillis), List.of())));
         quotas.forEach((id, bytes) -> pendingQuotas.put(ClientTable.encodeLongs(id), bytes));
-        budgets.forEach(ledgerBudgets::set);
-        actions.forEach(identities::apply);
-        actions.forEach(action -> applyToGrant(action, expiresMillis));
+        actions.forEach(action -> commit(action, expiresMillis));
         return Verdict.DONE;
+    }
+
+    /** Applies a valid action, after the staged registrations and quotas of its proposal. */
+    private void commit(Action.Client action, long expiresMillis) {
+        switch (action) {
+            case Action.SetLedgerBudget set -> ledgerBudgets.set(set);
+            case Action.RestoreIdentity restore -> identities.restore(restore);
+            case Action.SetGrant set -> {
+                GrantStatus status = grants.set(set.grant());
+                setSharedQuota(status);
+                revokeUnless(status, set.grant()::covers, expiresMillis);
+            }
+            case Action.WithdrawGrant(String organization) -> {
+                grants.of(organization).ifPresent(status -> revokeUnless(status, any -> false, expiresMillis));
+                grants.removeIf(organization::equals);
+            }
+            case Action.AddClient _,
+                    Action.UpdateClient _,
+                    Action.RevokeClient _,
+                    Action.SetQuota _,
+                    Action.UseGrant _ -> {}
+        }
     }
 
     private static Verdict possibleIf(boolean condition) {
@@ -154,28 +166,16 @@ final class ClientActions {
         return Verdict.DONE;
     }
 
-    /**
-     * Sets or withdraws a grant, and revokes those of its clients that it no longer covers. Otherwise, an organization
-     * could add clients just before its grant shrinks, and keep their wider permissions. Reducing such a client's
-     * permissions would not be enough, because its timers would still fire with the permissions that it had when it set
-     * them.
-     */
-    private void applyToGrant(Action action, long expiresMillis) {
-        if (action instanceof Action.SetGrant set) {
-            GrantStatus status = grants.set(set.grant());
-            setSharedQuota(status);
-            revokeUnless(status, set.grant()::covers, expiresMillis);
-        } else if (action instanceof Action.WithdrawGrant withdraw) {
-            grants.of(withdraw.organization()).ifPresent(status -> revokeUnless(status, any -> false, expiresMillis));
-            grants.removeIf(withdraw.organization()::equals);
-        }
-    }
-
     private void setSharedQuota(GrantStatus status) {
         long bytes = status.grant().quotaBytes();
         status.quotaClient().ifPresent(id -> pendingQuotas.put(ClientTable.encodeLongs(id), bytes));
     }
 
+    /**
+     * Revokes the clients that their grant no longer covers. Otherwise, an organization could add clients just before its
+     * grant shrinks, and keep their wider permissions. Reducing such a client's permissions would not be enough, because
+     * its timers would still fire with the permissions that it had when it set them.
+     */
     private void revokeUnless(GrantStatus status, Predicate<ClientRecord> stays, long expiresMillis) {
         for (int id : status.clients()) {
             Registration client =

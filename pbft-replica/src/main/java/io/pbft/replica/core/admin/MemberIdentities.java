@@ -59,11 +59,9 @@ final class MemberIdentities {
         return active && snapshot().obstacle(reconfiguration.charter(), restore).isEmpty();
     }
 
-    void apply(Action action) {
-        if (action instanceof Action.RestoreIdentity restore) {
-            restored.put(Bytes.utf8(restore.organization()), restore.generation());
-            restorationCount++;
-        }
+    void restore(Action.RestoreIdentity restore) {
+        restored.put(Bytes.utf8(restore.organization()), restore.generation());
+        restorationCount++;
     }
 
     /**
