@@ -128,8 +128,8 @@ public final class JarChangeScenario {
     private void revokeAndCancelInOneBatch() {
         ClientRecord client = new ClientRecord(cluster.signer("revoked").publicKey(), "", "b", Rights.ALL);
         cluster.enact(new Action.AddClient(client, 0));
-        AdminOperation cancel = new AdminOperation.CancelTimers(new TimerCancellation(1, "", Long.MAX_VALUE)
-                .approve(cluster.genesis.clusterId(), List.of(cluster.signer("b operator"))));
+        AdminOperation cancel = new TimerCancellation(1, "", Long.MAX_VALUE)
+                .approve(cluster.genesis.clusterId(), List.of(cluster.signer("b operator")));
         long session = cluster.administer(cluster.proposal(new Action.RevokeClient(1, "b")), cancel);
         cluster.await(session);
         ChangeResult result = (ChangeResult) AdminResult.decode(cluster.results.get(session));

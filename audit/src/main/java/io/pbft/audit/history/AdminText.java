@@ -9,10 +9,14 @@ import io.pbft.protocol.governance.Action;
 import io.pbft.protocol.governance.Proposal;
 import io.pbft.protocol.membership.AdminOperation;
 import io.pbft.protocol.membership.AdminResult;
+import io.pbft.protocol.membership.ApprovedChange;
 import io.pbft.protocol.membership.Change;
+import io.pbft.protocol.membership.JarChange;
 import io.pbft.protocol.membership.ParameterValues;
 import io.pbft.protocol.membership.Plan;
 import io.pbft.protocol.membership.Registration;
+import io.pbft.protocol.membership.ServiceChange;
+import io.pbft.protocol.membership.SignableChange;
 import io.pbft.protocol.service.JarVersion;
 import io.pbft.support.text.Literal;
 import java.util.ArrayList;
@@ -50,58 +54,41 @@ record AdminText(Supplier<Optional<ClusterConfig>> era, Function<PublicKey, Opti
     }
 
     private static boolean isRead(AdminOperation operation) {
-        if (operation instanceof AdminOperation.ActivateService activate) {
-            return activate.change().isVersionQuery();
-        }
-        return operation instanceof AdminOperation.ListRegistrations
-                || operation instanceof AdminOperation.ListRegistrationsAt
-                || operation instanceof AdminOperation.ReadChangeProof
-                || operation instanceof AdminOperation.ReadEraStatus
-                || operation instanceof AdminOperation.ListTimers
-                || operation instanceof AdminOperation.ReadSettings
-                || operation instanceof AdminOperation.ListReservations
-                || operation instanceof AdminOperation.ListQuotas;
+        return operation instanceof AdminOperation.Query
+                || (operation instanceof ApprovedChange(ServiceChange change, var _) && change.isVersionQuery());
     }
 
     /** Returns the services whose migration the operation may run. */
     private static List<String> migratedServices(AdminOperation operation) {
-        if (operation instanceof AdminOperation.ActivateService activate && !isRead(operation)) {
-            return List.of(activate.change().service());
-        }
-        Action first = operation instanceof AdminOperation.SubmitProposal submit
-                ? submit.approved().proposal().actions().get(0)
-                : operation instanceof AdminOperation.ChangeJar jar
-                        ? jar.change().action()
-                        : null;
-        if (first instanceof Action.ChangeJar jar && !jar.next().isRetired()) {
+        SignableChange change = operation.applicationChange().orElse(null);
+        if (change instanceof JarChange(Action.ChangeJar jar, var _)
+                && !jar.next().isRetired()) {
             return List.of(jar.next().service());
         }
-        return first instanceof Action.ActivateService activate ? List.of(activate.service()) : List.of();
+        return change instanceof ServiceChange activation && !activation.isVersionQuery()
+                ? List.of(activation.service())
+                : List.of();
     }
 
     private String text(AdminOperation operation) {
-        if (operation instanceof AdminOperation.ChangeRegistration register) {
-            Registration client = register.registration();
-            return (client.active() ? "register" : "revoke") + " client " + client.id() + " "
-                    + Literal.of(client.name()) + " with the key " + client.key() + " and "
-                    + RecordText.COMPLETE.of(client.rights())
-                    + approvedBy(register.approved().approvals());
-        } else if (operation instanceof AdminOperation.AdoptPlan adopt) {
-            return "adopt " + planText(adopt.plan());
-        } else if (operation instanceof AdminOperation.StagePlanForLearners stage) {
-            return "stage " + planText(stage.plan());
-        } else if (operation instanceof AdminOperation.SubmitProposal submit) {
-            Proposal proposal = submit.approved().proposal();
-            return "proposal " + proposal.digest().toHex()
-                    + approvedBy(submit.approved().approvals()) + ": "
-                    + proposal.actions().stream().map(AdminText::actionText).collect(Collectors.joining("; "));
-        } else if (operation instanceof AdminOperation.ChangeJar jar) {
-            return actionText(jar.change().action()) + approvedBy(jar.approved().approvals());
-        } else if (operation instanceof AdminOperation.ApplicationChange<?> other) {
-            return RecordText.COMPLETE.of(other.change())
-                    + approvedBy(other.approved().approvals());
-        }
-        return RecordText.COMPLETE.of(operation);
+        return switch (operation) {
+            case AdminOperation.ChangeRegistration register -> {
+                Registration client = register.registration();
+                yield (client.active() ? "register" : "revoke") + " client " + client.id() + " "
+                        + Literal.of(client.name()) + " with the key " + client.key() + " and "
+                        + RecordText.COMPLETE.of(client.rights())
+                        + approvedBy(register.approved().approvals());
+            }
+            case AdminOperation.AdoptPlan adopt -> "adopt " + planText(adopt.plan());
+            case AdminOperation.StagePlanForLearners stage -> "stage " + planText(stage.plan());
+            case AdminOperation.SubmitProposal(Proposal.Approved(Proposal proposal, var approvals)) ->
+                "proposal " + proposal.digest().toHex() + approvedBy(approvals) + ": "
+                        + proposal.actions().stream().map(AdminText::actionText).collect(Collectors.joining("; "));
+            case ApprovedChange(JarChange jar, var approvals) -> actionText(jar.action()) + approvedBy(approvals);
+            case ApprovedChange other -> RecordText.COMPLETE.of(other.change()) + approvedBy(other.approvals());
+            case AdminOperation.Query _, AdminOperation.LearnerReady _, AdminOperation.ActivateRegistry _ ->
+                RecordText.COMPLETE.of(operation);
+        };
     }
 
     private static String actionText(Action action) {

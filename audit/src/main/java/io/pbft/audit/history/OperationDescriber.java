@@ -14,6 +14,7 @@ import io.pbft.protocol.kv.KvResult;
 import io.pbft.protocol.ledger.FiredTimer;
 import io.pbft.protocol.membership.AdminOperation;
 import io.pbft.protocol.membership.AdminResult;
+import io.pbft.protocol.membership.ApprovedChange;
 import io.pbft.protocol.membership.Registration;
 import io.pbft.replica.ledger.LedgerBody;
 import io.pbft.support.text.Literal;
@@ -107,13 +108,9 @@ public final class OperationDescriber {
         } else if (change instanceof AdminOperation.SubmitProposal submitted
                 && submitted.approved().proposal().kind() == Action.Kind.CLIENT
                 && isAccepted(operation)) {
-            for (Action action : submitted.approved().proposal().actions()) {
-                if (action instanceof Action.AddClient added) {
-                    clients.put(added.client().key(), added.client());
-                } else if (action instanceof Action.UpdateClient updated) {
-                    clients.put(updated.after().key(), updated.after());
-                }
-            }
+            submitted.approved().proposal().actions().stream()
+                    .flatMap(action -> ClientRecord.introducedBy(action).stream())
+                    .forEach(client -> clients.put(client.key(), client));
         }
     }
 
@@ -152,12 +149,10 @@ public final class OperationDescriber {
     }
 
     private static boolean isChange(AdminOperation operation) {
-        return operation instanceof AdminOperation.ChangeRegistration
-                || operation instanceof AdminOperation.AdoptPlan
-                || operation instanceof AdminOperation.StagePlanForLearners
-                || operation instanceof AdminOperation.SubmitProposal
-                || operation instanceof AdminOperation.ChangeJar
-                || operation instanceof AdminOperation.ApplicationChange<?>;
+        return switch (operation) {
+            case AdminOperation.ConfigurationChange _, AdminOperation.SubmitProposal _, ApprovedChange _ -> true;
+            case AdminOperation.Query _, AdminOperation.LearnerReady _, AdminOperation.ActivateRegistry _ -> false;
+        };
     }
 
     private Optional<AdminResult.ChangeResult> changeResult(LedgerBody.Operation operation) {

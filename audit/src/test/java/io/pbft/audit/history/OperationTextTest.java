@@ -17,7 +17,6 @@ import io.pbft.protocol.governance.Action;
 import io.pbft.protocol.governance.Grant;
 import io.pbft.protocol.kv.KvOperation;
 import io.pbft.protocol.kv.KvResult;
-import io.pbft.protocol.membership.AdminOperation;
 import io.pbft.protocol.membership.JarChange;
 import io.pbft.protocol.membership.KeyRenewal;
 import io.pbft.protocol.membership.ServiceChange;
@@ -161,7 +160,7 @@ class OperationTextTest {
 
     private static Bytes activation(String service, int toVersion) {
         ServiceChange change = new ServiceChange(service, 1, toVersion, 5);
-        return new AdminOperation.ActivateService(change.approve(Digest.ZERO, List.of(ADMINISTRATOR))).encode();
+        return change.approve(Digest.ZERO, List.of(ADMINISTRATOR)).encode();
     }
 
     private static List<String> sharedTexts(Supplier<Bytes> inputs, Function<Bytes, String> describe) {
@@ -266,8 +265,7 @@ class OperationTextTest {
                         new Action.ChangeJar(new JarVersion("bank", 2, second), first),
                         new Action.ChangeJar(JarVersion.retired("bank", 2), second))
                 .map(action -> new JarChange(action, 5).approve(Digest.ZERO, List.of(ADMINISTRATOR)))
-                .map(change ->
-                        OperationText.operation(Administrators.FIRST_ID, new AdminOperation.ChangeJar(change).encode()))
+                .map(change -> OperationText.operation(Administrators.FIRST_ID, change.encode()))
                 .map(text -> text.substring(0, text.indexOf(" approved by [the key " + ADMINISTRATOR.publicKey())))
                 .toList();
 

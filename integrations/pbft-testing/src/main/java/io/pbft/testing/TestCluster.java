@@ -384,8 +384,7 @@ public final class TestCluster implements AutoCloseable {
 
     /** Returns the active version. */
     private int submitServiceChange(PbftClient admin, Signer signer, ServiceChange change) {
-        AdminOperation operation =
-                new AdminOperation.ActivateService(change.approve(config.clusterId(), List.of(signer)));
+        AdminOperation operation = change.approve(config.clusterId(), List.of(signer));
         AdminResult.ChangeResult made = (AdminResult.ChangeResult)
                 AdminResult.decode(admin.call(operation.encode()).result());
         if (made.verdict() != AdminResult.Verdict.DONE) {

@@ -12,6 +12,7 @@ import io.pbft.protocol.Administrators;
 import io.pbft.protocol.ClusterConfig;
 import io.pbft.protocol.membership.AdminOperation;
 import io.pbft.protocol.membership.AdminResult;
+import io.pbft.protocol.membership.ApprovedChange;
 import io.pbft.protocol.membership.FeatureLevel;
 import io.pbft.protocol.membership.ServiceChange;
 import io.pbft.replica.kv.KvStateMachine;
@@ -59,8 +60,8 @@ class CurrentSignersTest {
 
         @Override
         protected <R extends AdminResult> R call(AdminOperation operation, Class<R> type) {
-            if (operation instanceof AdminOperation.ApplicationChange<?> change) {
-                change.approved().approvals().forEach(approval -> signerKeys.add(approval.signerKey()));
+            if (operation instanceof ApprovedChange change) {
+                change.approvals().forEach(approval -> signerKeys.add(approval.signerKey()));
             }
             return super.call(operation, type);
         }

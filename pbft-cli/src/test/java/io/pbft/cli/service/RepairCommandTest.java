@@ -24,6 +24,8 @@ import io.pbft.protocol.ClusterConfig;
 import io.pbft.protocol.codec.Codec;
 import io.pbft.protocol.membership.AdminOperation;
 import io.pbft.protocol.membership.AdminResult;
+import io.pbft.protocol.membership.ApprovedChange;
+import io.pbft.protocol.membership.JarChange;
 import io.pbft.protocol.repair.ApprovedRepair;
 import io.pbft.protocol.repair.KeptState;
 import io.pbft.protocol.repair.OutcomeHistory;
@@ -329,7 +331,7 @@ class RepairCommandTest {
         try (AdminConnection admin = new AdminConnection(cluster, keys, ClientConfig.DEADLINE) {
             @Override
             protected <R extends AdminResult> R call(AdminOperation operation, Class<R> type) {
-                if (operation instanceof AdminOperation.ChangeJar) {
+                if (operation instanceof ApprovedChange(JarChange _, var _)) {
                     run("repair", "prepare", "--dir", dir, "--keep", first);
                 }
                 return super.call(operation, type);

@@ -3,14 +3,17 @@ package io.pbft.replica.core;
 import io.pbft.crypto.Bytes;
 import io.pbft.crypto.Digest;
 import io.pbft.crypto.PublicKey;
+import io.pbft.protocol.Administrators;
 import io.pbft.protocol.Link;
 import io.pbft.protocol.NodeId;
 import io.pbft.protocol.Outcome;
 import io.pbft.protocol.ReplyLeaf;
 import io.pbft.protocol.Rights;
 import io.pbft.protocol.governance.Ownership;
+import io.pbft.protocol.ledger.FiredTimer;
 import io.pbft.protocol.ledger.LedgerEntry;
 import io.pbft.protocol.ledger.LedgerFrontier;
+import io.pbft.protocol.membership.AdminOperation;
 import io.pbft.protocol.membership.Succession;
 import io.pbft.protocol.message.Batch;
 import io.pbft.protocol.message.CheckpointCertificate;
@@ -27,6 +30,7 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
 import java.util.TreeMap;
+import org.jspecify.annotations.Nullable;
 
 /**
  * An action that the core requests from its driver. The driver performs effects in the order in which they were
@@ -113,10 +117,30 @@ public sealed interface Effect {
     /** Journals a certificate, and responds with {@link Input.ConfirmationDurable}. */
     record JournalConfirmation(OutcomeCertificate certificate) implements Effect {}
 
-    /** An operation to run, with the permissions of its client. */
-    record OperationCall(int client, Bytes operation, Rights permissions) {
+    /**
+     * An operation to run, with the permissions of its client.
+     *
+     * @param admin the decoded form of an administrator's operation, or null for the operation of a client or timer
+     */
+    record OperationCall(
+            int client, Bytes operation, Rights permissions, AdminOperation.@Nullable ForApplication admin) {
+        /** Decodes the operation if it is an administrator's. */
+        public OperationCall(int client, Bytes operation, Rights permissions) {
+            this(client, operation, permissions, decodeAdmin(client, operation));
+        }
+
         public OperationCall(int client, Bytes operation) {
             this(client, operation, Rights.ALL);
+        }
+
+        private static AdminOperation.@Nullable ForApplication decodeAdmin(int client, Bytes operation) {
+            if (client < Administrators.FIRST_ID || client == FiredTimer.CLIENT) {
+                return null;
+            }
+            if (AdminOperation.decode(operation) instanceof AdminOperation.ForApplication admin) {
+                return admin;
+            }
+            throw new InvariantViolation("the application cannot execute an operation of the registry");
         }
     }
 

@@ -191,13 +191,13 @@ public final class ActivationTrial {
     public Call activate(JarVersion jar, Optional<WorkLimits> limits) {
         Digest replaced = activeJar(jar.service()).map(JarVersion::digest).orElse(Digest.ZERO);
         JarChange change = new JarChange(new Action.ChangeJar(jar, replaced, limits), timeMillis);
-        return activate(new AdminOperation.ChangeJar(new ApprovedChange<>(change, List.of())));
+        return activate(new ApprovedChange(change, List.of()));
     }
 
     /** Activates a version in a {@link Releases}. */
     public Call activate(String service, int from, int to) {
         ServiceChange change = new ServiceChange(service, from, to, timeMillis);
-        return activate(new AdminOperation.ActivateService(new ApprovedChange<>(change, List.of())));
+        return activate(new ApprovedChange(change, List.of()));
     }
 
     private Call activate(AdminOperation operation) {

@@ -12,7 +12,6 @@ import io.pbft.protocol.governance.Action;
 import io.pbft.protocol.governance.GrantedClients;
 import io.pbft.protocol.legacy.LayerChecks;
 import io.pbft.protocol.membership.AdminResult;
-import io.pbft.protocol.membership.ApprovedChange;
 import io.pbft.protocol.membership.ClusterIds;
 import io.pbft.protocol.membership.Feature;
 import io.pbft.protocol.membership.FeatureLevel;
@@ -316,9 +315,7 @@ final class ActiveSettings {
      * proposal leaves the revision unchanged, because other proposals that name this revision would otherwise become
      * invalid.
      */
-    AdminResult.ChangeResult applyChange(ApprovedChange<QuotaChange> approved) {
-        QuotaChange change = approved.change();
-        boolean isFromProposal = approved.approvals().isEmpty();
+    AdminResult.ChangeResult applyChange(QuotaChange change, boolean isFromProposal) {
         ClusterSettings old = get();
         if (!isFromProposal && change.revision() != old.revision()) {
             return new AdminResult.ChangeResult(AdminResult.Verdict.OUTDATED, old.revision());

@@ -1,7 +1,6 @@
 package io.pbft.replica.driver;
 
 import io.pbft.checkpoint.store.StateStore;
-import io.pbft.protocol.Administrators;
 import io.pbft.protocol.membership.Feature;
 import io.pbft.protocol.message.OutcomeRecord;
 import io.pbft.replica.core.Effect;
@@ -47,8 +46,10 @@ record BatchRunner(OperationRunner operations, StateStore store, ActiveSettings 
 
     private boolean mayStartChain(Effect.Execute batch) {
         for (Effect.OperationCall call : batch.calls()) {
-            if (call.client() >= Administrators.FIRST_ID
-                    && Registry.confirmationChanges(call.operation()).anyMatch(settings.stored()::mayStartChain)) {
+            if (call.admin() != null
+                    && Registry.confirmationChange(call.admin())
+                            .filter(settings.stored()::mayStartChain)
+                            .isPresent()) {
                 return true;
             }
         }

@@ -7,7 +7,6 @@ import io.pbft.checkpoint.StorageFailure;
 import io.pbft.checkpoint.store.StateStore;
 import io.pbft.crypto.Bytes;
 import io.pbft.crypto.Digest;
-import io.pbft.protocol.Administrators;
 import io.pbft.protocol.ConfigException;
 import io.pbft.protocol.Limits;
 import io.pbft.protocol.Outcome;
@@ -15,8 +14,12 @@ import io.pbft.protocol.governance.GrantedClients;
 import io.pbft.protocol.ledger.FiredTimer;
 import io.pbft.protocol.membership.AdminOperation;
 import io.pbft.protocol.membership.AdminResult;
+import io.pbft.protocol.membership.ApprovedChange;
 import io.pbft.protocol.membership.Feature;
+import io.pbft.protocol.membership.JarChange;
+import io.pbft.protocol.membership.QuotaChange;
 import io.pbft.protocol.membership.ServiceChange;
+import io.pbft.protocol.membership.SettingsChange;
 import io.pbft.protocol.membership.TimerCancellation;
 import io.pbft.protocol.repair.KeptState;
 import io.pbft.replica.Operation;
@@ -47,6 +50,7 @@ import java.util.Optional;
 import java.util.Set;
 import java.util.function.BiConsumer;
 import java.util.function.Consumer;
+import java.util.function.Function;
 import java.util.function.Supplier;
 import java.util.function.ToIntFunction;
 import org.jspecify.annotations.Nullable;
@@ -197,8 +201,8 @@ final class OperationRunner {
         for (Effect.OperationCall call : batch.calls()) {
             tracker.begin(ServiceCallTracker.Kind.OPERATION, call.client(), seq, call.operation());
             position = results.size();
-            if (call.client() >= Administrators.FIRST_ID) {
-                results.add(runAdminOperation(call, batch, budgetMeter, events));
+            if (call.admin() != null) {
+                results.add(runAdminOperation(call.admin(), call, batch, budgetMeter, events));
                 // The operation may have raised the feature level, which can enable timers. It may also have retired a
                 // service or activated a retired one, which pauses or resumes that service's timers. The next deadline
                 // must therefore be computed again.
@@ -346,58 +350,74 @@ final class OperationRunner {
     }
 
     private Input.Result runAdminOperation(
+            AdminOperation.ForApplication operation,
             Effect.OperationCall call,
             Effect.Execute batch,
             ResultBudget.Meter budgetMeter,
             OperationView.EventBudget events) {
-        AdminOperation adminOperation = AdminOperation.decode(call.operation());
-        if (adminOperation instanceof AdminOperation.ActivateService activate) {
-            ServiceChange change = activate.change();
-            return runActivation(call.client(), budgetMeter, events, view -> versions.activate(change, view));
-        }
-        if (adminOperation instanceof AdminOperation.ChangeJar jar) {
-            Operation context = newOperation(batch, call, Limits.RESULT_BYTES_MAX)
-                    .withPayload(Bytes.EMPTY)
-                    .nested(position);
-            return runActivation(
-                    call.client(),
-                    budgetMeter,
-                    events,
-                    versions.jarActivation(context, jar.change().action()));
-        }
-        // The results of these three operations are too short to count against the result budget.
-        if (adminOperation instanceof AdminOperation.ReadSettings) {
-            return new Input.Result(Outcome.EXECUTED, new AdminResult.Settings(settings.get()).encode());
-        }
-        if (adminOperation instanceof AdminOperation.ChangeSettings update) {
-            return new Input.Result(
-                    Outcome.EXECUTED, settings.applyChange(update.change()).encode());
-        }
-        if (adminOperation instanceof AdminOperation.ChangeQuota quota) {
-            return new Input.Result(
-                    Outcome.EXECUTED, settings.applyChange(quota.approved()).encode());
-        }
-        if (!(adminOperation instanceof AdminOperation.ListQuotas)) {
-            versions.useActiveJars();
-        }
-        OperationView view = openView(call.client(), events);
-        TimerAdministration timers = new TimerAdministration(stateMachine, withTimers(view, call.client()));
-        Input.Result result = runCatching(OperationFailure.Kind.OPERATION, call.client(), () -> {
-            if (adminOperation instanceof AdminOperation.CancelTimers cancel) {
-                TimerCancellation order = cancel.change();
-                int cancelled = view.sizeLimit().chargeTo(order.client(), () -> timers.cancel(order));
-                return new AdminResult.ChangeResult(AdminResult.Verdict.DONE, cancelled).encode();
+        int client = call.client();
+        long pageBytes =
+                Math.min(AdminResult.RegistrationPage.BYTES_MAX, batch.budget().shareBytes() / 2);
+        return switch (operation) {
+            case ApprovedChange(ServiceChange change, var _) ->
+                runActivation(client, budgetMeter, events, view -> versions.activate(change, view));
+            case ApprovedChange(JarChange change, var _) -> {
+                Operation context = newOperation(batch, call, Limits.RESULT_BYTES_MAX)
+                        .withPayload(Bytes.EMPTY)
+                        .nested(position);
+                yield runActivation(client, budgetMeter, events, versions.jarActivation(context, change.action()));
             }
-            long pageBytes = Math.min(
-                    AdminResult.RegistrationPage.BYTES_MAX, batch.budget().shareBytes() / 2);
-            if (adminOperation instanceof AdminOperation.ListQuotas list) {
-                return settings.quotas().page(list.fromId(), pageBytes).encode();
+            case ApprovedChange(SettingsChange change, var _) -> shortResult(settings.applyChange(change));
+            case ApprovedChange(QuotaChange change, var approvals) ->
+                shortResult(settings.applyChange(change, approvals.isEmpty()));
+            case ApprovedChange(TimerCancellation order, var _) -> {
+                versions.useActiveJars();
+                yield runInView(
+                        client,
+                        budgetMeter,
+                        events,
+                        view -> new AdminResult.ChangeResult(
+                                AdminResult.Verdict.DONE,
+                                view.sizeLimit()
+                                        .chargeTo(
+                                                order.client(),
+                                                () -> timers(view, client).cancel(order))));
             }
-            return timers.list(((AdminOperation.ListTimers) adminOperation).fromKey(), pageBytes)
-                    .encode();
-        });
-        return closeView(
-                view, budgetMeter.tryCharge(call.client(), result.content().size()) ? result : RESULTS_FULL);
+            case AdminOperation.ReadSettings _ -> shortResult(new AdminResult.Settings(settings.get()));
+            case AdminOperation.ListQuotas(int fromId) ->
+                runInView(client, budgetMeter, events, _ -> settings.quotas().page(fromId, pageBytes));
+            case AdminOperation.ListTimers(Bytes fromKey) -> {
+                versions.useActiveJars();
+                yield runInView(
+                        client,
+                        budgetMeter,
+                        events,
+                        view -> timers(view, client).list(fromKey, pageBytes));
+            }
+        };
+    }
+
+    /** Returns a result that is too short to count against the result budget. */
+    private static Input.Result shortResult(AdminResult result) {
+        return new Input.Result(Outcome.EXECUTED, result.encode());
+    }
+
+    private TimerAdministration timers(OperationView view, int client) {
+        return new TimerAdministration(stateMachine, withTimers(view, client));
+    }
+
+    /** Runs an administrative operation, and rolls it back if it fails or its result exceeds the result budget. */
+    private Input.Result runInView(
+            int client,
+            ResultBudget.Meter budgetMeter,
+            OperationView.EventBudget events,
+            Function<OperationView, AdminResult> operation) {
+        OperationView view = openView(client, events);
+        Input.Result result = runCatching(
+                OperationFailure.Kind.OPERATION,
+                client,
+                () -> operation.apply(view).encode());
+        return closeView(view, budgetMeter.tryCharge(client, result.content().size()) ? result : RESULTS_FULL);
     }
 
     /** @param activation returns the version that is active afterwards */

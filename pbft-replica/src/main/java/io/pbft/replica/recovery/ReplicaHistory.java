@@ -97,9 +97,7 @@ public record ReplicaHistory(
                         .filter(next -> next.certificate().seq() == seq + 1)
                         .filter(next ->
                                 !executed.contains(seq + 1, next.certificate().digest()))
-                        .flatMap(next -> Registry.jarChanges(next.batch()))
-                        .findAny()
-                        .isPresent();
+                        .anyMatch(next -> Registry.hasJarChange(next.batch()));
     }
 
     Optional<Digest> signedRoot(long seq) {

@@ -9,7 +9,6 @@ import io.pbft.crypto.Signer;
 import io.pbft.protocol.NodeId;
 import io.pbft.protocol.Sealer;
 import io.pbft.protocol.governance.Action;
-import io.pbft.protocol.membership.AdminOperation;
 import io.pbft.protocol.membership.JarChange;
 import io.pbft.protocol.message.Batch;
 import io.pbft.protocol.message.client.Request;
@@ -73,7 +72,7 @@ class JarChangeBarrierTest {
     private Batch jarChangeSignedBy(Signer sender) {
         JarChange change = new JarChange(new Action.ChangeJar(JAR, Digest.ZERO), Long.MAX_VALUE);
         Bytes operation =
-                new AdminOperation.ChangeJar(change.approve(CoreHarness.CLUSTER, List.of(administrator))).encode();
+                change.approve(CoreHarness.CLUSTER, List.of(administrator)).encode();
         Request request = new Request(ADMIN, CoreHarness.EPOCH, 1, 1, -1, List.of(operation));
         Sealer sealer = new Sealer(CoreHarness.CLUSTER, NodeId.client(ADMIN), sender);
         return new Batch(world.wallMillis, List.of(sealer.seal(request).message()), List.of(sender.publicKey()));

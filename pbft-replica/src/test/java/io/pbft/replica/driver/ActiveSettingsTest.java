@@ -69,7 +69,7 @@ class ActiveSettingsTest {
 
     private AdminResult change(long revision, long limitBytes) {
         SettingsChange change = new SettingsChange(revision, limitBytes, Set.of(), 0);
-        return administer(new AdminOperation.ChangeSettings(new ApprovedChange<>(change, List.of())));
+        return administer(new ApprovedChange(change, List.of()));
     }
 
     private AdminResult administer(AdminOperation operation) {
@@ -154,8 +154,7 @@ class ActiveSettingsTest {
                 .with(3, new KvStateMachine(), state -> state.put(Bytes.utf8("rate"), Bytes.EMPTY));
         limit(1);
         assertThat(error(new KvOperation.Get(Bytes.utf8("a")).encode())).isEmpty();
-        assertThat(administer(new AdminOperation.ActivateService(
-                        new ApprovedChange<>(new ServiceChange("bank", 2, 3, 0), List.of()))))
+        assertThat(administer(new ApprovedChange(new ServiceChange("bank", 2, 3, 0), List.of())))
                 .isEqualTo(new AdminResult.ChangeResult(AdminResult.Verdict.DONE, 3));
         assertThat(settings.get().stateBytes()).isEqualTo(actualSize());
         assertThat(error(put("a", 0))).contains(EXCEEDED);

@@ -67,13 +67,13 @@ class BatchBudgetTest {
 
     private void raiseLevel(int level) {
         ServiceChange change = new ServiceChange(FeatureLevel.SERVICE, settings.featureLevel(), level, 0);
-        administer(new AdminOperation.ActivateService(new ApprovedChange<>(change, List.of())));
+        administer(new ApprovedChange(change, List.of()));
     }
 
     private void activateJarAt(int level) {
         raiseLevel(level);
         JarChange change = new JarChange(new Action.ChangeJar(jar.version(), Digest.ZERO), 0);
-        administer(new AdminOperation.ChangeJar(new ApprovedChange<>(change, List.of())));
+        administer(new ApprovedChange(change, List.of()));
     }
 
     private static Effect.OperationCall call(int client, String verb) {

@@ -9,7 +9,6 @@ import io.pbft.crypto.Bytes;
 import io.pbft.crypto.Digest;
 import io.pbft.protocol.Administrators;
 import io.pbft.protocol.Outcome;
-import io.pbft.protocol.membership.AdminOperation;
 import io.pbft.protocol.membership.ApprovedChange;
 import io.pbft.protocol.membership.ClusterIds;
 import io.pbft.protocol.membership.InitialServices;
@@ -124,8 +123,8 @@ class DeclaredServicesTest {
         }
 
         Input.Result activate(String service) {
-            ApprovedChange<ServiceChange> change = new ApprovedChange<>(new ServiceChange(service, 1, 2, 0), List.of());
-            return run(Administrators.FIRST_ID, new AdminOperation.ActivateService(change).encode());
+            ApprovedChange change = new ApprovedChange(new ServiceChange(service, 1, 2, 0), List.of());
+            return run(Administrators.FIRST_ID, change.encode());
         }
 
         private Input.Result run(int client, Bytes payload) {

@@ -336,9 +336,7 @@ class FeatureLevelTest {
 
     private Input.Result change(int from, int to) {
         ServiceChange change = new ServiceChange(FeatureLevel.SERVICE, from, to, 0);
-        return run(
-                Administrators.FIRST_ID,
-                new AdminOperation.ActivateService(new ApprovedChange<>(change, List.of())).encode());
+        return run(Administrators.FIRST_ID, new ApprovedChange(change, List.of()).encode());
     }
 
     private Input.Result run(int client, Bytes payload) {

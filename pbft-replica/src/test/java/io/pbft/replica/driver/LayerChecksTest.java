@@ -14,7 +14,6 @@ import io.pbft.protocol.Outcome;
 import io.pbft.protocol.Rights;
 import io.pbft.protocol.kv.KvOperation;
 import io.pbft.protocol.legacy.LayerChecks;
-import io.pbft.protocol.membership.AdminOperation;
 import io.pbft.protocol.membership.AdminResult;
 import io.pbft.protocol.membership.ApprovedChange;
 import io.pbft.protocol.membership.ClusterIds;
@@ -222,16 +221,12 @@ class LayerChecksTest {
 
     private void disable(Set<BuiltInService> disabled) {
         SettingsChange change = new SettingsChange(settings.get().revision(), 0, disabled, 0);
-        run(
-                Administrators.FIRST_ID,
-                new AdminOperation.ChangeSettings(new ApprovedChange<>(change, List.of())).encode());
+        run(Administrators.FIRST_ID, new ApprovedChange(change, List.of()).encode());
     }
 
     private Input.Result activate(int from, int to) {
         ServiceChange change = new ServiceChange(LayerChecks.SERVICE, from, to, 0);
-        return run(
-                Administrators.FIRST_ID,
-                new AdminOperation.ActivateService(new ApprovedChange<>(change, List.of())).encode());
+        return run(Administrators.FIRST_ID, new ApprovedChange(change, List.of()).encode());
     }
 
     private static Input.Result activeVersion(int version) {

@@ -13,7 +13,6 @@ import io.pbft.protocol.Rights;
 import io.pbft.protocol.governance.GrantedClients;
 import io.pbft.protocol.governance.Ownership;
 import io.pbft.protocol.kv.KvOperation;
-import io.pbft.protocol.membership.AdminOperation;
 import io.pbft.protocol.membership.AdminResult;
 import io.pbft.protocol.membership.ApprovedChange;
 import io.pbft.protocol.membership.ServiceChange;
@@ -50,10 +49,9 @@ class OperationRunnerTest {
     private final FakeStore store = new FakeStore();
 
     private static Effect.OperationCall serve(ServiceChange change) {
-        ApprovedChange<ServiceChange> approved =
+        ApprovedChange approved =
                 change.approve(DriverFixture.CLUSTER, List.of(DriverFixture.signer(NodeId.client(0))));
-        return new Effect.OperationCall(
-                Administrators.FIRST_ID, new AdminOperation.ActivateService(approved).encode(), Rights.ALL);
+        return new Effect.OperationCall(Administrators.FIRST_ID, approved.encode(), Rights.ALL);
     }
 
     private static Releases failingWith(String message) {

@@ -153,12 +153,12 @@ class PinnedServicesTest {
 
     private static Effect.OperationCall change(Action.ChangeJar action) {
         JarChange change = new JarChange(action, 0);
-        return administer(new AdminOperation.ChangeJar(new ApprovedChange<>(change, List.of())));
+        return administer(new ApprovedChange(change, List.of()));
     }
 
     private static Effect.OperationCall activateRelease(String service, int from, int to) {
         ServiceChange change = new ServiceChange(service, from, to, 0);
-        return administer(new AdminOperation.ActivateService(new ApprovedChange<>(change, List.of())));
+        return administer(new ApprovedChange(change, List.of()));
     }
 
     private static Effect.OperationCall administer(AdminOperation operation) {

@@ -165,7 +165,7 @@ class QuotaTest {
         assertThat(error(1, put("b", 100))).isEmpty();
         assertThat(TimerTable.status(store.state(), 0, "t").toString()).contains("FAILED", EXCEEDED);
 
-        administer(new AdminOperation.CancelTimers(new ApprovedChange<>(new TimerCancellation(0, "", 0), List.of())));
+        administer(new ApprovedChange(new TimerCancellation(0, "", 0), List.of()));
         assertThat(List.of(used(0), used(1))).containsExactly(300L, 100L);
     }
 
@@ -233,14 +233,13 @@ class QuotaTest {
 
     @Test
     void replayedChangeHasNoEffect() {
-        ApprovedChange<QuotaChange> change = new QuotaChange(0, 0, 500, 0)
+        ApprovedChange change = new QuotaChange(0, 0, 500, 0)
                 .approve(Digest.ZERO, List.of(new Ed25519().signer(Bytes.wrap(new byte[32]))));
-        administer(new AdminOperation.ChangeQuota(change));
+        administer(change);
         quota(0, 100);
-        assertThat(administer(new AdminOperation.ChangeQuota(change)))
-                .isEqualTo(new AdminResult.ChangeResult(AdminResult.Verdict.OUTDATED, 1));
+        assertThat(administer(change)).isEqualTo(new AdminResult.ChangeResult(AdminResult.Verdict.OUTDATED, 1));
         assertThat(error(0, put("a", 101))).isEqualTo(EXCEEDED);
-        assertThat(QuotaChange.approvedByProposal(0, 1).approved().isSigned(Digest.ZERO, new Ed25519()))
+        assertThat(QuotaChange.approvedByProposal(0, 1).isSigned(Digest.ZERO, new Ed25519()))
                 .isFalse();
     }
 

@@ -148,7 +148,7 @@ class ServiceTimersTest {
 
     private static Effect.OperationCall changeJar(JarVersion next, Digest replaced) {
         JarChange change = new JarChange(new Action.ChangeJar(next, replaced), 0);
-        return admin(new AdminOperation.ChangeJar(new ApprovedChange<>(change, List.of())));
+        return admin(new ApprovedChange(change, List.of()));
     }
 
     private static Effect.OperationCall raiseLevel() {
@@ -157,7 +157,7 @@ class ServiceTimersTest {
 
     private static Effect.OperationCall activate(String service, int from, int to) {
         ServiceChange change = new ServiceChange(service, from, to, 0);
-        return admin(new AdminOperation.ActivateService(new ApprovedChange<>(change, List.of())));
+        return admin(new ApprovedChange(change, List.of()));
     }
 
     private Input.Executed run(long timeMillis, Effect.OperationCall... batch) {
@@ -273,7 +273,7 @@ class ServiceTimersTest {
     private void failTimers(int level, int count) {
         settings = new ActiveSettings(store, Digest.ZERO, List.of(first.version()), level);
         QuotaChange quota = new QuotaChange(0, 1, 1_000_000, 0);
-        run(1, admin(new AdminOperation.ChangeQuota(new ApprovedChange<>(quota, List.of()))));
+        run(1, admin(new ApprovedChange(quota, List.of())));
         IntStream.range(0, count).forEach(i -> run(1, call("set t" + i + " " + (1_000 - i) + " payload" + i)));
         isBroken = true;
         assertThat(run(1_000).timers()).hasSize(count);
@@ -476,7 +476,7 @@ class ServiceTimersTest {
     @Test
     void serviceTimerSurvivesTheRevocationAndTheFullQuotaOfItsClient() {
         run(1, call("set a 100 expire"), clientTimer(1, "b", 10, "fail"));
-        run(2, admin(new AdminOperation.ChangeQuota(new ApprovedChange<>(new QuotaChange(0, 1, 1, 0), List.of()))));
+        run(2, admin(new ApprovedChange(new QuotaChange(0, 1, 1, 0), List.of())));
         assertThat(result(3, call("set c 100 x"))).contains("quota is exceeded");
         revoked = Set.of(1);
 
@@ -489,7 +489,7 @@ class ServiceTimersTest {
     @Test
     void timerThatAScheduledOperationSetsIsRefundedToItsClient() {
         QuotaChange quota = new QuotaChange(0, 1, 100_000, 0);
-        run(1, admin(new AdminOperation.ChangeQuota(new ApprovedChange<>(quota, List.of()))));
+        run(1, admin(new ApprovedChange(quota, List.of())));
         run(2, clientTimer(1, "b", 10, "set a 500 x"));
         assertThat(run(100).nextTimerMillis()).isEqualTo(500);
         assertThat(settings.quotas().get(1).usedBytes()).isPositive();
@@ -527,9 +527,8 @@ class ServiceTimersTest {
     @Test
     void cancellationByAnAdministratorSparesServiceTimersAndLeavesNoAlarm() {
         run(1, call("set a 500 x"), clientTimer(1, "b", 100, "x"));
-        ApprovedChange<TimerCancellation> all = new ApprovedChange<>(new TimerCancellation(1, "", 0), List.of());
-        assertThat(run(2, admin(new AdminOperation.CancelTimers(all))).nextTimerMillis())
-                .isEqualTo(500);
+        ApprovedChange all = new ApprovedChange(new TimerCancellation(1, "", 0), List.of());
+        assertThat(run(2, admin(all)).nextTimerMillis()).isEqualTo(500);
     }
 
     @Test

@@ -4,7 +4,6 @@ import io.pbft.checkpoint.store.MemoryStateStore;
 import io.pbft.crypto.Bytes;
 import io.pbft.crypto.Digest;
 import io.pbft.protocol.Administrators;
-import io.pbft.protocol.membership.AdminOperation;
 import io.pbft.protocol.membership.ApprovedChange;
 import io.pbft.protocol.membership.ServiceChange;
 import io.pbft.replica.StateMachine;
@@ -32,7 +31,7 @@ public final class TestRunner {
     }
 
     public void activate(String service, int from, int to) {
-        ApprovedChange<ServiceChange> change = new ApprovedChange<>(new ServiceChange(service, from, to, 0), List.of());
-        apply(Administrators.FIRST_ID, new AdminOperation.ActivateService(change).encode());
+        ApprovedChange change = new ApprovedChange(new ServiceChange(service, from, to, 0), List.of());
+        apply(Administrators.FIRST_ID, change.encode());
     }
 }

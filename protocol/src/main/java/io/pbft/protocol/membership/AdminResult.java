@@ -184,58 +184,70 @@ public sealed interface AdminResult {
 
     default Bytes encode() {
         WireWriter out = new WireWriter();
-        if (this instanceof ChangeResult changeResult) {
-            out.u8(1);
-            out.u8(changeResult.verdict().code);
-            out.i64(changeResult.number());
-        } else if (this instanceof RegistrationPage page) {
-            out.u8(2);
-            out.i64(page.configuration());
-            out.u32(page.requiredApprovals());
-            out.list(page.registrations(), each -> each.put(out));
-            out.bool(page.hasMore());
-        } else if (this instanceof ChangeProof proof) {
-            out.u8(3);
-            out.bool(proof.change().isPresent());
-            proof.change().ifPresent(change -> Change.put(out, change));
-        } else if (this instanceof PlanProof proof) {
-            out.u8(4);
-            proof.plan().put(out);
-        } else if (this instanceof EraStatus status) {
-            out.u8(5);
-            out.i64(status.number());
-            out.digest(status.id());
-            out.i64(status.baseSeq());
-            out.digest(status.baseRoot());
-            out.u8(status.firstPrimary());
-            out.bool(status.plan().isPresent());
-            status.plan().ifPresent(plan -> plan.put(out));
-            out.i64(status.boundary());
-            out.bool(status.waitingPlan().isPresent());
-            status.waitingPlan().ifPresent(plan -> plan.put(out));
-            out.list(status.readyLearners(), out::u8);
-        } else if (this instanceof TimerPage page) {
-            out.u8(6);
-            out.list(page.timers(), timer -> timer.put(out));
-            out.bytes(page.nextKey());
-        } else if (this instanceof Settings settings) {
-            out.u8(7);
-            settings.settings().put(out);
-        } else if (this instanceof QuotaPage page) {
-            out.u8(8);
-            out.list(page.quotas(), quota -> quota.put(out));
-            out.bool(page.hasMore());
-        } else if (this instanceof LedgerBudgets list) {
-            out.u8(9);
-            LedgerBudget.putAll(out, list.budgets());
-        } else if (this instanceof GrantEntry entry) {
-            out.u8(10);
-            out.raw(entry.status().encode());
-        } else if (this instanceof Reservations page) {
-            out.u8(11);
-            page.identities().put(out);
-            out.list(page.keys(), key -> Registration.putKey(out, key));
-            out.bool(page.hasMore());
+        switch (this) {
+            case ChangeResult changeResult -> {
+                out.u8(1);
+                out.u8(changeResult.verdict().code);
+                out.i64(changeResult.number());
+            }
+            case RegistrationPage page -> {
+                out.u8(2);
+                out.i64(page.configuration());
+                out.u32(page.requiredApprovals());
+                out.list(page.registrations(), each -> each.put(out));
+                out.bool(page.hasMore());
+            }
+            case ChangeProof proof -> {
+                out.u8(3);
+                out.bool(proof.change().isPresent());
+                proof.change().ifPresent(change -> Change.put(out, change));
+            }
+            case PlanProof proof -> {
+                out.u8(4);
+                proof.plan().put(out);
+            }
+            case EraStatus status -> {
+                out.u8(5);
+                out.i64(status.number());
+                out.digest(status.id());
+                out.i64(status.baseSeq());
+                out.digest(status.baseRoot());
+                out.u8(status.firstPrimary());
+                out.bool(status.plan().isPresent());
+                status.plan().ifPresent(plan -> plan.put(out));
+                out.i64(status.boundary());
+                out.bool(status.waitingPlan().isPresent());
+                status.waitingPlan().ifPresent(plan -> plan.put(out));
+                out.list(status.readyLearners(), out::u8);
+            }
+            case TimerPage page -> {
+                out.u8(6);
+                out.list(page.timers(), timer -> timer.put(out));
+                out.bytes(page.nextKey());
+            }
+            case Settings settings -> {
+                out.u8(7);
+                settings.settings().put(out);
+            }
+            case QuotaPage page -> {
+                out.u8(8);
+                out.list(page.quotas(), quota -> quota.put(out));
+                out.bool(page.hasMore());
+            }
+            case LedgerBudgets list -> {
+                out.u8(9);
+                LedgerBudget.putAll(out, list.budgets());
+            }
+            case GrantEntry entry -> {
+                out.u8(10);
+                out.raw(entry.status().encode());
+            }
+            case Reservations page -> {
+                out.u8(11);
+                page.identities().put(out);
+                out.list(page.keys(), key -> Registration.putKey(out, key));
+                out.bool(page.hasMore());
+            }
         }
         return out.toBytes();
     }

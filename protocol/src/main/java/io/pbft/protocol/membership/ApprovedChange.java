@@ -2,22 +2,19 @@ package io.pbft.protocol.membership;
 
 import io.pbft.crypto.Digest;
 import io.pbft.crypto.SignatureScheme;
-import io.pbft.crypto.Signer;
 import io.pbft.protocol.wire.WireWriter;
 import java.util.List;
 
 /**
- * A change with the signatures of the administrators who approved it.
+ * The operation that applies a change to the application's state, with the signatures of the administrators who approved it.
+ * It returns an {@link AdminResult.ChangeResult}, whose number each kind of change defines.
  *
  * @param approvals empty if a replica derived the change from an accepted proposal
  */
-public record ApprovedChange<C extends SignableChange>(C change, List<Change.Approval> approvals) {
+public record ApprovedChange(SignableChange change, List<Change.Approval> approvals)
+        implements AdminOperation.ForApplication {
     public ApprovedChange {
         approvals = List.copyOf(approvals);
-    }
-
-    static <C extends SignableChange> ApprovedChange<C> sign(C change, Digest clusterId, List<Signer> signers) {
-        return new ApprovedChange<>(change, Approvals.sign(change.signingPayload(clusterId), signers));
     }
 
     /** Returns whether there are signatures, and they are valid and strictly ordered by key. */

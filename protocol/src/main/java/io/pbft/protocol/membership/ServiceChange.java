@@ -1,24 +1,21 @@
 package io.pbft.protocol.membership;
 
 import io.pbft.crypto.Bytes;
-import io.pbft.crypto.Digest;
-import io.pbft.crypto.Signer;
 import io.pbft.protocol.MalformedMessage;
 import io.pbft.protocol.wire.WireReader;
 import io.pbft.protocol.wire.WireWriter;
-import java.nio.charset.StandardCharsets;
-import java.util.List;
 
 /**
  * A switch to a different version of the application's state machine, in the form that administrators sign. It names
  * the version that it replaces and has no effect if that version is no longer active, which prevents replays.
+ *
+ * <p>The result has the active version. A target version of 0 only queries that version.
  *
  * @param service the name of the service
  * @param validUntilMillis the agreed time at which the change expires, in milliseconds since 1970
  */
 public record ServiceChange(String service, int fromVersion, int toVersion, long validUntilMillis)
         implements SignableChange {
-    private static final byte[] SIGNING_DOMAIN = "pbft.service.v1".getBytes(StandardCharsets.US_ASCII);
     private static final int NAME_BYTES_MAX = 128;
 
     /**
@@ -43,13 +40,8 @@ public record ServiceChange(String service, int fromVersion, int toVersion, long
     }
 
     @Override
-    public byte[] signingPayload(Digest clusterId) {
-        return Approvals.signingPayload(SIGNING_DOMAIN, clusterId, this::put);
-    }
-
-    /** Signs this change with the given administrators' keys. */
-    public ApprovedChange<ServiceChange> approve(Digest clusterId, List<Signer> signers) {
-        return ApprovedChange.sign(this, clusterId, signers);
+    public String signingDomain() {
+        return "pbft.service.v1";
     }
 
     @Override
@@ -60,16 +52,15 @@ public record ServiceChange(String service, int fromVersion, int toVersion, long
         out.i64(validUntilMillis);
     }
 
-    static ApprovedChange<ServiceChange> read(WireReader in) {
+    static ServiceChange read(WireReader in) {
         Bytes name = in.bytes("service", NAME_BYTES_MAX);
         if (!Bytes.utf8(name.toUtf8()).equals(name)) {
             throw in.malformed(MalformedMessage.Reason.OUT_OF_RANGE, "service", "UTF-8", name);
         }
-        ServiceChange change = new ServiceChange(
+        return new ServiceChange(
                 name.toUtf8(),
                 in.u32("from", Integer.MAX_VALUE),
                 in.u32("to", Integer.MAX_VALUE),
                 in.i64("validUntilMillis"));
-        return new ApprovedChange<>(change, Approvals.read(in));
     }
 }

@@ -1,16 +1,14 @@
 package io.pbft.protocol.membership;
 
-import io.pbft.crypto.Digest;
-import io.pbft.crypto.Signer;
 import io.pbft.protocol.BuiltInService;
 import io.pbft.protocol.wire.WireReader;
 import io.pbft.protocol.wire.WireWriter;
-import java.nio.charset.StandardCharsets;
-import java.util.List;
 import java.util.Set;
 
 /**
  * A change of the {@link io.pbft.protocol.ClusterSettings}, in the form that administrators sign.
+ *
+ * <p>The result has the revision of the settings.
  *
  * @param revision the revision that it replaces. It has no effect on any other revision, which prevents replays
  * @param limitBytes the limit on the state's size, or 0 for none
@@ -18,16 +16,9 @@ import java.util.Set;
  */
 public record SettingsChange(long revision, long limitBytes, Set<BuiltInService> disabled, long validUntilMillis)
         implements SignableChange {
-    private static final byte[] SIGNING_DOMAIN = "pbft.settings.v1".getBytes(StandardCharsets.US_ASCII);
-
-    /** Signs this change with the given administrators' keys. */
-    public ApprovedChange<SettingsChange> approve(Digest clusterId, List<Signer> signers) {
-        return ApprovedChange.sign(this, clusterId, signers);
-    }
-
     @Override
-    public byte[] signingPayload(Digest clusterId) {
-        return Approvals.signingPayload(SIGNING_DOMAIN, clusterId, this::put);
+    public String signingDomain() {
+        return "pbft.settings.v1";
     }
 
     @Override
@@ -38,12 +29,11 @@ public record SettingsChange(long revision, long limitBytes, Set<BuiltInService>
         out.i64(validUntilMillis);
     }
 
-    static ApprovedChange<SettingsChange> read(WireReader in) {
-        SettingsChange change = new SettingsChange(
+    static SettingsChange read(WireReader in) {
+        return new SettingsChange(
                 in.i64("revision"),
                 in.i64("limitBytes"),
                 BuiltInService.fromMask(in.u8("disabled", 255)),
                 in.i64("validUntilMillis"));
-        return new ApprovedChange<>(change, Approvals.read(in));
     }
 }

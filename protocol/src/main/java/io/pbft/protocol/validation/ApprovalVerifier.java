@@ -11,6 +11,7 @@ import io.pbft.protocol.MalformedMessage;
 import io.pbft.protocol.MessageType;
 import io.pbft.protocol.Rejection;
 import io.pbft.protocol.membership.AdminOperation;
+import io.pbft.protocol.membership.ApprovedChange;
 import io.pbft.protocol.membership.KeyRenewal;
 import io.pbft.protocol.membership.LearnerIds;
 import io.pbft.protocol.membership.RecoveryAgentIds;
@@ -119,20 +120,14 @@ public final class ApprovalVerifier {
     }
 
     private static boolean isValidlySigned(AdminOperation adminOperation, Digest clusterId, SignatureScheme scheme) {
-        if (adminOperation instanceof AdminOperation.ChangeRegistration make) {
-            return make.approved().isSigned(clusterId, scheme);
-        }
-        if (adminOperation instanceof AdminOperation.AdoptPlan adopt) {
-            return adopt.plan().isSigned(clusterId, scheme, false);
-        }
-        if (adminOperation instanceof AdminOperation.StagePlanForLearners await) {
-            return await.plan().isSigned(clusterId, scheme, true);
-        }
-        if (adminOperation instanceof AdminOperation.SubmitProposal submit) {
-            return submit.approved().isSigned(scheme);
-        }
-        return !(adminOperation instanceof AdminOperation.ApplicationChange<?> apply)
-                || apply.approved().isSigned(clusterId, scheme);
+        return switch (adminOperation) {
+            case AdminOperation.ChangeRegistration make -> make.approved().isSigned(clusterId, scheme);
+            case AdminOperation.AdoptPlan adopt -> adopt.plan().isSigned(clusterId, scheme, false);
+            case AdminOperation.StagePlanForLearners stage -> stage.plan().isSigned(clusterId, scheme, true);
+            case AdminOperation.SubmitProposal submit -> submit.approved().isSigned(scheme);
+            case ApprovedChange change -> change.isSigned(clusterId, scheme);
+            case AdminOperation.Query _, AdminOperation.LearnerReady _, AdminOperation.ActivateRegistry _ -> true;
+        };
     }
 
     /** Accepts everything, so that a dry run of the verification counts the checks of any kind of operation. */

@@ -192,13 +192,12 @@ class CharterTest {
         assertThat(proposal.encode().toHex())
                 .endsWith("00000014" + "0000000462616e6b" + "00000002" + jar.toHex() + Digest.ZERO.toHex());
 
-        ApprovedChange<JarChange> signed =
-                new JarChange(action, EXPIRY).approve(genesis.clusterId(), List.of(signer("a")));
-        AdminOperation operation = new AdminOperation.ChangeJar(signed);
+        ApprovedChange signed = new JarChange(action, EXPIRY).approve(genesis.clusterId(), List.of(signer("a")));
+        AdminOperation operation = signed;
         assertThat(AdminOperation.decode(operation.encode())).isEqualTo(operation);
         assertThat(signed.isSigned(genesis.clusterId(), SCHEME)).isTrue();
         Action.ChangeJar other = new Action.ChangeJar(new JarVersion("bank", 2, genesis.clusterId()), Digest.ZERO);
-        assertThat(new ApprovedChange<>(new JarChange(other, EXPIRY), signed.approvals())
+        assertThat(new ApprovedChange(new JarChange(other, EXPIRY), signed.approvals())
                         .isSigned(genesis.clusterId(), SCHEME))
                 .isFalse();
     }
@@ -213,11 +212,10 @@ class CharterTest {
                 .contains("00000019" + "0000000462616e6b")
                 .endsWith("0000000001000000" + "00000020");
 
-        ApprovedChange<JarChange> signed =
-                new JarChange(action, EXPIRY).approve(genesis.clusterId(), List.of(signer("a")));
-        AdminOperation operation = new AdminOperation.ChangeJar(signed);
+        ApprovedChange signed = new JarChange(action, EXPIRY).approve(genesis.clusterId(), List.of(signer("a")));
+        AdminOperation operation = signed;
         assertThat(AdminOperation.decode(operation.encode())).isEqualTo(operation);
-        assertThat(new ApprovedChange<>(new JarChange(plain, EXPIRY), signed.approvals())
+        assertThat(new ApprovedChange(new JarChange(plain, EXPIRY), signed.approvals())
                         .isSigned(genesis.clusterId(), SCHEME))
                 .isFalse();
     }
@@ -225,14 +223,14 @@ class CharterTest {
     @Test
     void minimumPriceIsSigned() {
         Action.ChangeJar plain = new Action.ChangeJar(new JarVersion("bank", 2, genesis.clusterId()), Digest.ZERO);
-        ApprovedChange<JarChange> signed =
+        ApprovedChange signed =
                 new JarChange(plain.withMinSteps(1), EXPIRY).approve(genesis.clusterId(), List.of(signer("a")));
         for (Action.ChangeJar action :
                 List.of(plain.withMinSteps(2), plain.withMinSteps(1).withoutConfirmation())) {
             Proposal proposal = new Proposal(Digest.ZERO, Digest.ZERO, -1, EXPIRY, List.of(action));
             assertThat(Proposal.decode(proposal.encode())).isEqualTo(proposal);
-            ApprovedChange<JarChange> altered = new ApprovedChange<>(new JarChange(action, EXPIRY), signed.approvals());
-            AdminOperation operation = new AdminOperation.ChangeJar(altered);
+            ApprovedChange altered = new ApprovedChange(new JarChange(action, EXPIRY), signed.approvals());
+            AdminOperation operation = altered;
             assertThat(AdminOperation.decode(operation.encode())).isEqualTo(operation);
             assertThat(altered.isSigned(genesis.clusterId(), SCHEME)).isFalse();
         }
@@ -246,10 +244,9 @@ class CharterTest {
         Proposal proposal = new Proposal(Digest.ZERO, Digest.ZERO, -1, EXPIRY, List.of(action));
         assertThat(Proposal.decode(proposal.encode())).isEqualTo(proposal);
 
-        ApprovedChange<JarChange> signed =
-                new JarChange(plain, EXPIRY).approve(genesis.clusterId(), List.of(signer("a")));
-        ApprovedChange<JarChange> altered = new ApprovedChange<>(new JarChange(action, EXPIRY), signed.approvals());
-        AdminOperation operation = new AdminOperation.ChangeJar(altered);
+        ApprovedChange signed = new JarChange(plain, EXPIRY).approve(genesis.clusterId(), List.of(signer("a")));
+        ApprovedChange altered = new ApprovedChange(new JarChange(action, EXPIRY), signed.approvals());
+        AdminOperation operation = altered;
         assertThat(AdminOperation.decode(operation.encode())).isEqualTo(operation);
         assertThat(altered.isSigned(genesis.clusterId(), SCHEME)).isFalse();
     }

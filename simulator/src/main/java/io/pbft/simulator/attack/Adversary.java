@@ -157,7 +157,7 @@ final class Adversary implements Outbox {
         if (world.now() >= stallEndMicros
                 && message instanceof ProposedBatch proposed
                 && proposed.prePrepare().statement().seq() > stalledSeq
-                && Registry.jarChanges(proposed.batch()).findAny().isPresent()) {
+                && Registry.hasJarChange(proposed.batch())) {
             stalledSeq = proposed.prePrepare().statement().seq();
             stallEndMicros = world.now() + 1_000L * plan.get(Parameter.STALL);
             stallCount++;

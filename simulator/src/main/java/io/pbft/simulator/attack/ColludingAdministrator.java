@@ -5,7 +5,6 @@ import io.pbft.crypto.Digest;
 import io.pbft.protocol.Administrators;
 import io.pbft.protocol.NodeId;
 import io.pbft.protocol.governance.Action;
-import io.pbft.protocol.membership.AdminOperation;
 import io.pbft.protocol.membership.JarChange;
 import io.pbft.protocol.message.Message;
 import io.pbft.protocol.message.client.Request;
@@ -42,8 +41,8 @@ final class ColludingAdministrator {
         this.key = world.takeKey(NODE);
         Action.ChangeJar activation =
                 new Action.ChangeJar(UnusedJarApplication.jar(), Digest.ZERO).withoutConfirmation();
-        this.change = new AdminOperation.ChangeJar(new JarChange(activation, World.START_WALL_MILLIS + APPROVAL_MILLIS)
-                        .approve(world.clusterId(), List.of(key.signer())))
+        this.change = new JarChange(activation, World.START_WALL_MILLIS + APPROVAL_MILLIS)
+                .approve(world.clusterId(), List.of(key.signer()))
                 .encode();
         this.endpoint = world.network().addEndpoint(new SendOnlyEndpoint(NODE, "admin", true));
     }

@@ -13,12 +13,17 @@ import io.pbft.protocol.governance.Ownership;
 import io.pbft.protocol.governance.Proposal;
 import io.pbft.protocol.membership.AdminOperation;
 import io.pbft.protocol.membership.AdminResult;
+import io.pbft.protocol.membership.ApprovedChange;
 import io.pbft.protocol.membership.Change;
 import io.pbft.protocol.membership.EraConfig;
+import io.pbft.protocol.membership.JarChange;
 import io.pbft.protocol.membership.LearnerIds;
 import io.pbft.protocol.membership.Plan;
+import io.pbft.protocol.membership.QuotaChange;
 import io.pbft.protocol.membership.RecoveryAgentIds;
 import io.pbft.protocol.membership.Registration;
+import io.pbft.protocol.membership.ServiceChange;
+import io.pbft.protocol.membership.SignableChange;
 import io.pbft.protocol.message.Batch;
 import io.pbft.protocol.message.Signed;
 import io.pbft.protocol.message.client.Request;
@@ -188,14 +193,16 @@ final class AccessCheck {
     }
 
     private boolean isApprovedForApplication(AdminOperation operation, long timeMillis) {
-        boolean isSimulated = operation instanceof AdminOperation.ChangeQuota
-                || operation instanceof AdminOperation.ChangeJar
-                || operation instanceof AdminOperation.ActivateService;
-        return isSimulated
-                && operation instanceof AdminOperation.ApplicationChange<?> executed
-                && hasEnoughApprovals(executed.approved().approvals())
-                && executed.approved().isSigned(clusterId, scheme)
+        return operation instanceof ApprovedChange executed
+                && isSimulated(executed.change())
+                && hasEnoughApprovals(executed.approvals())
+                && executed.isSigned(clusterId, scheme)
                 && timeMillis <= executed.change().validUntilMillis();
+    }
+
+    /** Returns whether a simulated administrator sends this kind of change. Only a faulty replica executes any other. */
+    private static boolean isSimulated(SignableChange change) {
+        return change instanceof QuotaChange || change instanceof JarChange || change instanceof ServiceChange;
     }
 
     private boolean isSignedWithKey(long seq, Batch batch, Effect.OperationCall call, PublicKey key) {
@@ -253,45 +260,8 @@ final class AccessCheck {
             checkActivation(replica, operation, result);
             return;
         }
-        if (operation instanceof AdminOperation.ChangeRegistration make
-                && result instanceof AdminResult.ChangeResult changeResult) {
-            boolean allowed = isRegistrationAllowed(make.approved(), response.timeMillis());
-            if (allowed) {
-                applyRegistration(make.registration());
-            }
-            require(
-                    allowed == (changeResult.verdict() == AdminResult.Verdict.DONE)
-                            && changeResult.number() == configNumber,
-                    () -> "replica " + replica + " replied " + describe(changeResult)
-                            + " to a registration change at sequence number " + lastSeq + ", but the change is "
-                            + (allowed ? "valid" : "invalid") + " and the configuration number is " + configNumber);
-        } else if (operation instanceof AdminOperation.SubmitProposal submit
-                && result instanceof AdminResult.ChangeResult changeResult
-                && changeResult.verdict() == AdminResult.Verdict.DONE) {
-            applyClientActions(submit.approved().proposal());
-        } else if (operation instanceof AdminOperation.AdoptPlan adopt
-                && result instanceof AdminResult.ChangeResult changeResult) {
-            boolean isAuthorized = RecoveryAgentIds.isAgent(response.client())
-                    ? checkRenewal(adopt.plan(), response, changeResult)
-                    : hasEnoughApprovals(adopt.plan().approvals());
-            checkPlan(replica, adopt.plan(), isAuthorized, changeResult, boundaryCheck::onPlanAdopted);
-        } else if (operation instanceof AdminOperation.StagePlanForLearners await
-                && result instanceof AdminResult.ChangeResult changeResult) {
-            checkPlan(
-                    replica,
-                    await.plan(),
-                    hasEnoughApprovals(await.plan().approvals()),
-                    changeResult,
-                    boundaryCheck::onAwaitingLearners);
-        } else if (operation instanceof AdminOperation.LearnerReady
-                && result instanceof AdminResult.ChangeResult changeResult) {
-            boolean isToJoin = LearnerIds.isLearner(response.client())
-                    && boundaryCheck.onLearnerReady(lastSeq, LearnerIds.replicaId(response.client()));
-            require(
-                    isToJoin == (changeResult.verdict() == AdminResult.Verdict.DONE),
-                    () -> "replica " + replica + " replied " + changeResult.verdict() + " at sequence number " + lastSeq
-                            + " to the readiness report of client " + response.client() + ", which is "
-                            + (isToJoin ? "" : "not ") + "a learner");
+        if (result instanceof AdminResult.ChangeResult changeResult) {
+            checkVerdict(replica, operation, response, changeResult);
         } else if (operation instanceof AdminOperation.ListRegistrations listRequest
                 && result instanceof AdminResult.RegistrationPage page) {
             List<Registration> expected = new ArrayList<>(
@@ -304,6 +274,48 @@ final class AccessCheck {
                             && (listedCount > 0 || expected.isEmpty()),
                     () -> "replica " + replica + " listed registrations at sequence number " + lastSeq
                             + " that differ from configuration " + configNumber + " in the log");
+        }
+    }
+
+    private void checkVerdict(
+            int replica, AdminOperation operation, Effect.UnsignedReply response, AdminResult.ChangeResult result) {
+        boolean isDone = result.verdict() == AdminResult.Verdict.DONE;
+        switch (operation) {
+            case AdminOperation.ChangeRegistration make -> {
+                boolean allowed = isRegistrationAllowed(make.approved(), response.timeMillis());
+                if (allowed) {
+                    applyRegistration(make.registration());
+                }
+                require(
+                        allowed == isDone && result.number() == configNumber,
+                        () -> "replica " + replica + " replied " + describe(result)
+                                + " to a registration change at sequence number " + lastSeq + ", but the change is "
+                                + (allowed ? "valid" : "invalid") + " and the configuration number is " + configNumber);
+            }
+            case AdminOperation.SubmitProposal submit -> {
+                if (isDone) {
+                    applyClientActions(submit.approved().proposal());
+                }
+            }
+            case AdminOperation.AdoptPlan(Plan.Approved plan) -> {
+                boolean isAuthorized = RecoveryAgentIds.isAgent(response.client())
+                        ? checkRenewal(plan, response, result)
+                        : hasEnoughApprovals(plan.approvals());
+                checkPlan(replica, plan, isAuthorized, result, boundaryCheck::onPlanAdopted);
+            }
+            case AdminOperation.StagePlanForLearners(Plan.Approved plan) ->
+                checkPlan(
+                        replica, plan, hasEnoughApprovals(plan.approvals()), result, boundaryCheck::onAwaitingLearners);
+            case AdminOperation.LearnerReady _ -> {
+                boolean isToJoin = LearnerIds.isLearner(response.client())
+                        && boundaryCheck.onLearnerReady(lastSeq, LearnerIds.replicaId(response.client()));
+                require(
+                        isToJoin == isDone,
+                        () -> "replica " + replica + " replied " + result.verdict() + " at sequence number " + lastSeq
+                                + " to the readiness report of client " + response.client() + ", which is "
+                                + (isToJoin ? "" : "not ") + "a learner");
+            }
+            case AdminOperation.Query _, AdminOperation.ActivateRegistry _, ApprovedChange _ -> {}
         }
     }
 
@@ -395,15 +407,22 @@ final class AccessCheck {
     }
 
     private void applyClientActions(Proposal proposal) {
-        for (Action action : proposal.actions()) {
-            if (action instanceof Action.AddClient add) {
-                applyRegistration(add.client().toRegistration((int) clientCount(), 0));
-            } else if (action instanceof Action.UpdateClient update) {
-                applyRegistration(update.after().toRegistration(update.id(), 0));
-            } else if (action instanceof Action.RevokeClient revoke) {
-                Registration old = activeRegistration(revoke.id(), lastSeq).orElseThrow();
-                applyRegistration(
-                        new Registration(old.id(), old.key(), old.name(), old.rights(), false, 0, old.owner()));
+        for (Action.Client action : proposal.actions(Action.Client.class)) {
+            switch (action) {
+                case Action.AddClient add -> applyRegistration(add.client().toRegistration((int) clientCount(), 0));
+                case Action.UpdateClient update ->
+                    applyRegistration(update.after().toRegistration(update.id(), 0));
+                case Action.RevokeClient revoke -> {
+                    Registration old = activeRegistration(revoke.id(), lastSeq).orElseThrow();
+                    applyRegistration(
+                            new Registration(old.id(), old.key(), old.name(), old.rights(), false, 0, old.owner()));
+                }
+                case Action.SetQuota _,
+                        Action.SetLedgerBudget _,
+                        Action.SetGrant _,
+                        Action.WithdrawGrant _,
+                        Action.RestoreIdentity _,
+                        Action.UseGrant _ -> {}
             }
         }
     }

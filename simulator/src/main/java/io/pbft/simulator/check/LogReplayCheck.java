@@ -6,8 +6,10 @@ import io.pbft.crypto.Bytes;
 import io.pbft.crypto.Digest;
 import io.pbft.protocol.Administrators;
 import io.pbft.protocol.membership.AdminOperation;
+import io.pbft.protocol.membership.ApprovedChange;
 import io.pbft.protocol.membership.FeatureLevel;
 import io.pbft.protocol.membership.JarRules;
+import io.pbft.protocol.membership.ServiceChange;
 import io.pbft.protocol.service.JarVersion;
 import io.pbft.protocol.service.WorkLimits;
 import io.pbft.replica.core.Effect;
@@ -96,8 +98,8 @@ final class LogReplayCheck {
 
     private static void apply(Effect.OperationCall executed, State state, ResultBudget.Meter meter) {
         if (executed.client() >= Administrators.FIRST_ID) {
-            if (AdminOperation.decode(executed.operation()) instanceof AdminOperation.ActivateService serve) {
-                WorkloadVersions.activate(serve.change(), state);
+            if (AdminOperation.decode(executed.operation()) instanceof ApprovedChange(ServiceChange change, var _)) {
+                WorkloadVersions.activate(change, state);
             }
             return;
         }

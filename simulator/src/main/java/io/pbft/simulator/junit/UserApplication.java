@@ -6,8 +6,9 @@ import io.pbft.crypto.Bytes;
 import io.pbft.protocol.Administrators;
 import io.pbft.protocol.Limits;
 import io.pbft.protocol.ledger.FiredTimer;
-import io.pbft.protocol.membership.AdminOperation;
+import io.pbft.protocol.membership.ApprovedChange;
 import io.pbft.protocol.membership.Feature;
+import io.pbft.protocol.membership.JarChange;
 import io.pbft.protocol.membership.ServiceChange;
 import io.pbft.protocol.service.JarVersion;
 import io.pbft.replica.Operation;
@@ -349,17 +350,17 @@ final class UserApplication implements Application {
                 Effect.Execute batch, Effect.OperationCall call, ResultBudget.Meter meter) {
             position++;
             state = new StateWithTimers(wholeState, timeMillis, call.client(), () -> {});
-            if (call.client() >= Administrators.FIRST_ID) {
-                AdminOperation adminOperation = AdminOperation.decode(call.operation());
-                if (adminOperation instanceof AdminOperation.ChangeJar jar) {
+            if (call.admin() != null) {
+                if (call.admin() instanceof ApprovedChange(JarChange jar, var _)) {
                     activate(
-                            jar.change().action().next(),
+                            jar.action().next(),
                             newOperation(batch, call, Limits.RESULT_BYTES_MAX).nested(position));
-                } else if (adminOperation instanceof AdminOperation.ChangeQuota) {
+                } else if (call.admin() instanceof ApprovedChange(ServiceChange change, var _)) {
+                    activate(change, call.client(), meter);
+                } else {
+                    // A simulated administrator sends no other operation to the application than a quota.
                     throw new IllegalArgumentException(
                             "--set-quota needs its built-in workload. Omit it to simulate your own service");
-                } else {
-                    activate(((AdminOperation.ActivateService) adminOperation).change(), call.client(), meter);
                 }
                 return Optional.empty();
             }

@@ -2,7 +2,6 @@ package io.pbft.simulator.node;
 
 import io.pbft.crypto.Signer;
 import io.pbft.protocol.governance.Action;
-import io.pbft.protocol.membership.AdminOperation;
 import io.pbft.protocol.membership.AdminResult;
 import io.pbft.protocol.membership.JarChange;
 import io.pbft.protocol.membership.QuotaChange;
@@ -93,8 +92,7 @@ final class ServiceTasks {
             admin.submit(proposals.get().propose(List.of(change)));
         } else {
             List<Signer> signers = admin.chooseSigners(jarIndex);
-            admin.submit(new AdminOperation.ChangeJar(
-                    new JarChange(change, EraPlanBuilder.expiryMillis(world)).approve(world.clusterId(), signers)));
+            admin.submit(new JarChange(change, EraPlanBuilder.expiryMillis(world)).approve(world.clusterId(), signers));
         }
     }
 
@@ -108,13 +106,13 @@ final class ServiceTasks {
         ServiceChange change = to == 0
                 ? ServiceChange.activeVersionQuery(service, EraPlanBuilder.expiryMillis(world))
                 : new ServiceChange(service, from, to, EraPlanBuilder.expiryMillis(world));
-        admin.submit(new AdminOperation.ActivateService(change.approve(world.clusterId(), admin.chooseSigners(to))));
+        admin.submit(change.approve(world.clusterId(), admin.chooseSigners(to)));
     }
 
     private void setQuota(int client) {
-        admin.submit(new AdminOperation.ChangeQuota(new QuotaChange(
+        admin.submit(new QuotaChange(
                         settingsRevision, client, QuotaApplication.QUOTA_BYTES, EraPlanBuilder.expiryMillis(world))
-                .approve(world.clusterId(), admin.chooseSigners(client))));
+                .approve(world.clusterId(), admin.chooseSigners(client)));
     }
 
     /** A change is outdated only if an earlier attempt of the same task has succeeded. */

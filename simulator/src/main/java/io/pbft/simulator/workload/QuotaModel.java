@@ -4,6 +4,7 @@ import io.pbft.checkpoint.SizeLimit;
 import io.pbft.crypto.Bytes;
 import io.pbft.protocol.Administrators;
 import io.pbft.protocol.membership.AdminOperation;
+import io.pbft.protocol.membership.ApprovedChange;
 import io.pbft.protocol.membership.QuotaChange;
 import io.pbft.replica.core.Effect;
 import io.pbft.replica.core.ResultBudget;
@@ -118,8 +119,8 @@ public final class QuotaModel implements Specification {
     public Optional<KeyModel.Response> apply(
             Effect.Execute batch, Effect.OperationCall call, ResultBudget.Meter meter) {
         if (call.client() >= Administrators.FIRST_ID) {
-            if (AdminOperation.decode(call.operation()) instanceof AdminOperation.ChangeQuota quota) {
-                setQuota(quota.change());
+            if (AdminOperation.decode(call.operation()) instanceof ApprovedChange(QuotaChange change, var _)) {
+                setQuota(change);
             }
             return Optional.empty();
         }

@@ -351,25 +351,24 @@ public class AdminConnection implements AutoCloseable {
 
     /** Submits a service change, and returns the version that is active afterwards. */
     protected int submitServiceChange(ServiceChange change) {
-        return Math.toIntExact(
-                submit(new AdminOperation.ActivateService(change.approve(cluster.clusterId(), currentSigners()))));
+        return Math.toIntExact(submit(change.approve(cluster.clusterId(), currentSigners())));
     }
 
     /** Cancels as many matching timers as one operation may, and returns their number. */
     long cancelTimers(TimerCancellation order) {
-        return submit(new AdminOperation.CancelTimers(order.approve(cluster.clusterId(), currentSigners())));
+        return submit(order.approve(cluster.clusterId(), currentSigners()));
     }
 
     void changeSettings(SettingsChange change) {
-        submit(new AdminOperation.ChangeSettings(change.approve(cluster.clusterId(), currentSigners())));
+        submit(change.approve(cluster.clusterId(), currentSigners()));
     }
 
     void changeJar(JarChange change) {
-        submit(new AdminOperation.ChangeJar(change.approve(cluster.clusterId(), currentSigners())));
+        submit(change.approve(cluster.clusterId(), currentSigners()));
     }
 
     void changeQuota(QuotaChange change) {
-        submit(new AdminOperation.ChangeQuota(change.approve(cluster.clusterId(), currentSigners())));
+        submit(change.approve(cluster.clusterId(), currentSigners()));
     }
 
     /**

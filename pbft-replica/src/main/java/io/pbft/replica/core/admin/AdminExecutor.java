@@ -2,18 +2,17 @@ package io.pbft.replica.core.admin;
 
 import io.pbft.crypto.Bytes;
 import io.pbft.crypto.PublicKey;
-import io.pbft.protocol.MalformedMessage;
-import io.pbft.protocol.governance.Action;
 import io.pbft.protocol.governance.Charter;
 import io.pbft.protocol.membership.AdminOperation;
 import io.pbft.protocol.membership.AdminResult;
+import io.pbft.protocol.membership.ApprovedChange;
 import io.pbft.protocol.membership.Change.Approval;
 import io.pbft.protocol.membership.Feature;
 import io.pbft.protocol.membership.LearnerIds;
-import io.pbft.protocol.membership.OutcomeConfirmation;
 import io.pbft.protocol.membership.Plan;
 import io.pbft.protocol.membership.RecoveryAgentIds;
 import io.pbft.protocol.membership.Registration;
+import io.pbft.protocol.membership.ServiceChange;
 import io.pbft.protocol.wire.WireWriter;
 import io.pbft.replica.core.GenesisRegistry;
 import io.pbft.replica.core.InvariantViolation;
@@ -64,108 +63,102 @@ final class AdminExecutor {
         hasExactVerdicts = Feature.EXACT_VERDICTS.isActiveAt(level);
     }
 
-    AdminOutcome execute(long seq, int client, Bytes operation, long timeMillis, long pageBytes) {
-        AdminOperation adminOperation;
-        try {
-            adminOperation = AdminOperation.decode(operation);
-        } catch (MalformedMessage e) {
-            // The verifier rejects every undecodable operation except the empty one, which a client sends to check that
-            // its session is accepted. That operation changes nothing.
-            return new AdminOutcome(Bytes.EMPTY, List.of());
-        }
+    AdminOutcome execute(long seq, int client, AdminOperation operation, long timeMillis, long pageBytes) {
         proposals.advance(seq, timeMillis);
-        AdminResult result = dispatch(seq, client, adminOperation, timeMillis, pageBytes);
+        AdminResult result = dispatch(seq, client, operation, timeMillis, pageBytes);
         proposals.advance(seq, timeMillis);
         return new AdminOutcome(result.encode(), clients.drainChangedKeys());
     }
 
     private AdminResult dispatch(long seq, int client, AdminOperation operation, long timeMillis, long pageBytes) {
-        if (LearnerIds.isLearner(client) || operation instanceof AdminOperation.LearnerReady) {
-            boolean isReady = LearnerIds.isLearner(client) && operation instanceof AdminOperation.LearnerReady;
-            return result(
-                    isReady
-                            ? reconfiguration.markLearnerReady(seq, LearnerIds.replicaId(client))
-                            : AdminResult.Verdict.NOT_POSSIBLE);
-        }
-        if (operation instanceof AdminOperation.ActivateRegistry) {
-            activation.scheduleActivation(seq);
-            return new AdminResult.ChangeResult(AdminResult.Verdict.DONE, activation.activeAfterSeq());
-        }
-        if (!activation.isActiveAt(seq)) {
+        if (!isAvailable(seq, client, operation)) {
             return result(AdminResult.Verdict.NOT_POSSIBLE);
         }
-        AdminResult.Verdict forService = rules.validateServiceOperation(operation, timeMillis);
-        if (forService == AdminResult.Verdict.DONE && activatesPruning(operation)) {
-            renewals.activatePruning();
-        } else if (forService == AdminResult.Verdict.DONE && hasExactVerdicts) {
-            // The application executes such an operation if it is valid at the start of the batch. This one became
-            // valid only through an earlier operation of its batch, such as the rotation of a key, so it has not run
-            // (rule: done means executed). Lower levels must still report it as done.
-            return result(AdminResult.Verdict.OUTDATED);
-        }
-        if (forService != null) {
-            return result(forService);
-        }
-        if (operation instanceof AdminOperation.SubmitProposal submit) {
-            return result(proposals.execute(seq, submit.approved(), timeMillis));
-        }
-        if (operation instanceof AdminOperation.ChangeRegistration make) {
-            AdminResult.Verdict verdict = clients.acceptsOperationLimits
-                            || make.registration().rights().operations().isEmpty()
-                    ? rules.validate(make.approved(), timeMillis)
-                    : AdminResult.Verdict.NOT_POSSIBLE;
-            if (verdict == AdminResult.Verdict.DONE) {
-                clients.register(make.approved());
+        return switch (operation) {
+            case AdminOperation.LearnerReady _ ->
+                result(reconfiguration.markLearnerReady(seq, LearnerIds.replicaId(client)));
+            case AdminOperation.ActivateRegistry _ -> {
+                activation.scheduleActivation(seq);
+                yield new AdminResult.ChangeResult(AdminResult.Verdict.DONE, activation.activeAfterSeq());
             }
-            return result(verdict);
+            case AdminOperation.ForApplication declined -> result(executeDeclined(declined, timeMillis));
+            case AdminOperation.SubmitProposal submit -> result(proposals.execute(seq, submit.approved(), timeMillis));
+            case AdminOperation.ChangeRegistration change -> result(register(change, timeMillis));
+            case AdminOperation.AdoptPlan adopt -> result(adoptPlan(seq, client, adopt, timeMillis));
+            case AdminOperation.StagePlanForLearners stage -> result(stagePlan(seq, stage, timeMillis));
+            case AdminOperation.RegistryQuery query -> read(query, timeMillis, pageBytes);
+        };
+    }
+
+    /** A learner may only report that it is ready, and no other sender may do so. */
+    private boolean isAvailable(long seq, int client, AdminOperation operation) {
+        if (operation instanceof AdminOperation.LearnerReady) {
+            return LearnerIds.isLearner(client);
         }
-        if (operation instanceof AdminOperation.AdoptPlan adopt) {
-            AdminResult.Verdict verdict = RecoveryAgentIds.isAgent(client)
-                    ? rules.validateRenewal(RecoveryAgentIds.replicaId(client), adopt.plan(), timeMillis)
-                    : rules.validate(adopt.plan(), timeMillis);
-            if (verdict == AdminResult.Verdict.DONE) {
-                adoptPlan(seq, adopt.plan(), operation.encode());
-            }
-            return result(verdict);
-        }
-        if (operation instanceof AdminOperation.StagePlanForLearners await) {
-            AdminResult.Verdict verdict = rules.validate(await.plan(), timeMillis);
-            if (verdict == AdminResult.Verdict.DONE) {
-                reconfiguration.setWaitingPlan(seq, await.plan());
-                history.append(operation.encode());
-            }
-            return result(verdict);
-        }
-        if (operation instanceof AdminOperation.ReadChangeProof read
-                && read.equals(AdminOperation.ReadChangeProof.LEDGER_BUDGETS)
-                && clients.ledgerBudgets.isActive()) {
-            return new AdminResult.LedgerBudgets(clients.ledgerBudgets.list(timeMillis));
-        }
-        return read(operation, pageBytes);
+        return !LearnerIds.isLearner(client)
+                && (activation.isActiveAt(seq) || operation instanceof AdminOperation.ActivateRegistry);
     }
 
     private AdminResult result(AdminResult.Verdict verdict) {
         return new AdminResult.ChangeResult(verdict, history.currentNumber());
     }
 
-    private AdminResult read(AdminOperation operation, long pageBytes) {
-        if (operation instanceof AdminOperation.ListRegistrations list) {
-            return buildRegistrationPage(history.currentNumber(), currentRegistrations(list.fromId()), pageBytes);
+    /** Executes an operation that {@link #admitToStateMachine} has declined. */
+    private AdminResult.Verdict executeDeclined(AdminOperation.ForApplication operation, long timeMillis) {
+        AdminResult.Verdict verdict = rules.validate(operation, timeMillis);
+        if (verdict == AdminResult.Verdict.DONE && activatesPruning(operation)) {
+            renewals.activatePruning();
+        } else if (verdict == AdminResult.Verdict.DONE && hasExactVerdicts) {
+            // The application executes such an operation if it is valid at the start of the batch. This one became
+            // valid only through an earlier operation of its batch, such as the rotation of a key, so it has not run
+            // (rule: done means executed). Lower levels must still report it as done.
+            return AdminResult.Verdict.OUTDATED;
         }
-        if (operation instanceof AdminOperation.ListRegistrationsAt then) {
-            List<Registration> found = registrationsAt(
-                    then.configuration(), then.fromId(), AdminResult.RegistrationPage.REGISTRATIONS_MAX + 1);
-            return buildRegistrationPage(then.configuration(), found, pageBytes);
+        return verdict;
+    }
+
+    private AdminResult.Verdict register(AdminOperation.ChangeRegistration change, long timeMillis) {
+        AdminResult.Verdict verdict = clients.acceptsOperationLimits
+                        || change.registration().rights().operations().isEmpty()
+                ? rules.validate(change.approved(), timeMillis)
+                : AdminResult.Verdict.NOT_POSSIBLE;
+        if (verdict == AdminResult.Verdict.DONE) {
+            clients.register(change.approved());
         }
-        if (operation instanceof AdminOperation.ReadEraStatus) {
-            return reconfiguration.eraStatus();
+        return verdict;
+    }
+
+    private AdminResult.Verdict stagePlan(long seq, AdminOperation.StagePlanForLearners stage, long timeMillis) {
+        AdminResult.Verdict verdict = rules.validate(stage.plan(), timeMillis);
+        if (verdict == AdminResult.Verdict.DONE) {
+            reconfiguration.setWaitingPlan(seq, stage.plan());
+            history.append(stage);
         }
-        if (operation instanceof AdminOperation.ListReservations list) {
-            return clients.identities.isActive()
-                    ? reservations(list.afterKey(), pageBytes)
-                    : result(AdminResult.Verdict.NOT_POSSIBLE);
+        return verdict;
+    }
+
+    private AdminResult read(AdminOperation.RegistryQuery query, long timeMillis, long pageBytes) {
+        return switch (query) {
+            case AdminOperation.ListRegistrations(int fromId) ->
+                buildRegistrationPage(history.currentNumber(), currentRegistrations(fromId), pageBytes);
+            case AdminOperation.ListRegistrationsAt(long then, int fromId) ->
+                buildRegistrationPage(
+                        then,
+                        registrationsAt(then, fromId, AdminResult.RegistrationPage.REGISTRATIONS_MAX + 1),
+                        pageBytes);
+            case AdminOperation.ReadEraStatus _ -> reconfiguration.eraStatus();
+            case AdminOperation.ListReservations(Bytes afterKey) ->
+                clients.identities.isActive()
+                        ? reservations(afterKey, pageBytes)
+                        : result(AdminResult.Verdict.NOT_POSSIBLE);
+            case AdminOperation.ReadChangeProof read -> readChangeProof(read, timeMillis);
+        };
+    }
+
+    private AdminResult readChangeProof(AdminOperation.ReadChangeProof read, long timeMillis) {
+        if (read.equals(AdminOperation.ReadChangeProof.LEDGER_BUDGETS) && clients.ledgerBudgets.isActive()) {
+            return new AdminResult.LedgerBudgets(clients.ledgerBudgets.list(timeMillis));
         }
-        AdminOperation.ReadChangeProof read = (AdminOperation.ReadChangeProof) operation;
         return clients.grants()
                 .at(read.grantIndex())
                 .<AdminResult>map(AdminResult.GrantEntry::new)
@@ -229,68 +222,43 @@ final class AdminExecutor {
     }
 
     /** See {@link Registry#admitToStateMachine}. */
-    Optional<Bytes> admitToStateMachine(long seq, Bytes operation, long timeMillis) {
-        if (isRunByStateMachine(seq, operation, timeMillis)) {
-            return Optional.of(operation);
-        }
-        try {
-            return AdminOperation.decode(operation) instanceof AdminOperation.SubmitProposal submit
-                    ? proposals
-                            .acceptServiceProposal(submit.approved(), timeMillis)
-                            .map(AdminOperation::encode)
-                    : Optional.empty();
-        } catch (MalformedMessage e) {
-            return Optional.empty();
-        }
+    Optional<AdminOperation.ForApplication> admitToStateMachine(long seq, AdminOperation operation, long timeMillis) {
+        return switch (operation) {
+            case AdminOperation.ForApplication direct ->
+                isRunByStateMachine(seq, direct, timeMillis) ? Optional.of(direct) : Optional.empty();
+            case AdminOperation.SubmitProposal submit -> proposals.acceptServiceProposal(submit, timeMillis);
+            case AdminOperation.RegistryQuery _,
+                    AdminOperation.ConfigurationChange _,
+                    AdminOperation.LearnerReady _,
+                    AdminOperation.ActivateRegistry _ -> Optional.empty();
+        };
     }
 
-    /** See {@link Registry#confirmationChanges}. */
-    static Stream<Action> confirmationChanges(Bytes operation) {
-        AdminOperation decoded;
-        try {
-            decoded = AdminOperation.decode(operation);
-        } catch (MalformedMessage e) {
-            return Stream.empty();
-        }
-        if (decoded instanceof AdminOperation.SubmitProposal submit) {
-            return submit.approved().proposal().actions().stream()
-                    .filter(action ->
-                            action instanceof Action.ChangeJar || action.equals(OutcomeConfirmation.ACTIVATION));
-        }
-        if (decoded instanceof AdminOperation.ActivateService activate
-                && OutcomeConfirmation.isActivation(activate.change())) {
-            return Stream.of(OutcomeConfirmation.ACTIVATION);
-        }
-        return decoded instanceof AdminOperation.ChangeJar jar
-                ? Stream.of(jar.change().action())
-                : Stream.empty();
-    }
-
-    boolean isApproved(long seq, Bytes change, long timeMillis) {
-        return AdminOperation.decode(change) instanceof AdminOperation.SubmitProposal submit
+    /** Returns whether a change to the application is approved, in either of its forms. This method changes no state. */
+    boolean isApproved(long seq, AdminOperation change, long timeMillis) {
+        return change instanceof AdminOperation.SubmitProposal submit
                 ? proposals.judge(submit.approved(), timeMillis) == AdminResult.Verdict.DONE
-                : isRunByStateMachine(seq, change, timeMillis);
+                : change instanceof ApprovedChange direct && isRunByStateMachine(seq, direct, timeMillis);
     }
 
-    boolean isRunByStateMachine(long seq, Bytes operation, long timeMillis) {
-        if (!activation.isActiveAt(seq)) {
-            return false;
+    private boolean isRunByStateMachine(long seq, AdminOperation.ForApplication operation, long timeMillis) {
+        return activation.isActiveAt(seq)
+                && !activatesPruning(operation)
+                && rules.validate(operation, timeMillis) == AdminResult.Verdict.DONE;
+    }
+
+    private static boolean activatesPruning(AdminOperation operation) {
+        return operation instanceof ApprovedChange(ServiceChange change, var _) && change.activatesPruning();
+    }
+
+    private AdminResult.Verdict adoptPlan(long seq, int client, AdminOperation.AdoptPlan adopt, long timeMillis) {
+        Plan.Approved plan = adopt.plan();
+        AdminResult.Verdict verdict = RecoveryAgentIds.isAgent(client)
+                ? rules.validateRenewal(RecoveryAgentIds.replicaId(client), plan, timeMillis)
+                : rules.validate(plan, timeMillis);
+        if (verdict != AdminResult.Verdict.DONE) {
+            return verdict;
         }
-        try {
-            AdminOperation adminOperation = AdminOperation.decode(operation);
-            return !activatesPruning(adminOperation)
-                    && rules.validateServiceOperation(adminOperation, timeMillis) == AdminResult.Verdict.DONE;
-        } catch (MalformedMessage e) {
-            return false;
-        }
-    }
-
-    private static boolean activatesPruning(AdminOperation adminOperation) {
-        return adminOperation instanceof AdminOperation.ActivateService serve
-                && serve.change().activatesPruning();
-    }
-
-    private void adoptPlan(long seq, Plan.Approved plan, Bytes operation) {
         reconfiguration.adoptPlan(seq, plan);
         if (plan.plan().charter().exists() && !reconfiguration.charter().exists()) {
             // Pruning old renewals changes the replicated state, so it normally waits until administrators activate it.
@@ -298,12 +266,13 @@ final class AdminExecutor {
             // implicitly, because no such release can decode a plan with a charter.
             renewals.activatePruning();
         }
-        history.append(operation);
+        history.append(adopt);
         renewals.addIfRenewal(history.currentNumber(), plan);
         renewals.removeExpired().forEach((configuration, era) -> {
             history.remove(configuration);
             reconfiguration.removePlan(era);
         });
+        return verdict;
     }
 
     private AdminResult.RegistrationPage buildRegistrationPage(long at, Iterable<Registration> registered, long bytes) {

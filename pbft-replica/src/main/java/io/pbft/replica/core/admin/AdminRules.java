@@ -4,11 +4,14 @@ import io.pbft.protocol.Administrators;
 import io.pbft.protocol.Limits;
 import io.pbft.protocol.membership.AdminOperation;
 import io.pbft.protocol.membership.AdminResult;
+import io.pbft.protocol.membership.ApprovedChange;
 import io.pbft.protocol.membership.Change;
 import io.pbft.protocol.membership.Plan;
 import io.pbft.protocol.membership.Registration;
+import io.pbft.protocol.membership.ServiceChange;
+import io.pbft.protocol.membership.SignableChange;
+import io.pbft.protocol.membership.TimerCancellation;
 import java.util.List;
-import org.jspecify.annotations.Nullable;
 
 /** Decides whether an administrative operation is approved and valid. It changes no state. */
 final class AdminRules {
@@ -106,21 +109,15 @@ final class AdminRules {
         return plan.keys().stream().anyMatch(key -> registrations.ownerIdOf(key) != null);
     }
 
-    /**
-     * Checks an administrative operation that the application executes instead of the registry, such as the activation
-     * of a service version or a change of the settings. Returns null if the operation is not of that kind.
-     */
-    AdminResult.@Nullable Verdict validateServiceOperation(AdminOperation operation, long timeMillis) {
-        if (hasCharter() && needsNoApproval(operation)) {
-            return AdminResult.Verdict.DONE;
-        }
-        if (operation instanceof AdminOperation.ApplicationChange<?> apply) {
-            return validate(apply.approved().approvals(), apply.change().validUntilMillis(), timeMillis);
-        }
-        boolean reads = operation instanceof AdminOperation.ListQuotas
-                || operation instanceof AdminOperation.ListTimers
-                || operation instanceof AdminOperation.ReadSettings;
-        return reads ? AdminResult.Verdict.DONE : null;
+    /** Checks an operation that the application executes instead of the registry, such as a change of the settings. */
+    AdminResult.Verdict validate(AdminOperation.ForApplication operation, long timeMillis) {
+        return switch (operation) {
+            case AdminOperation.ApplicationQuery _ -> AdminResult.Verdict.DONE;
+            case ApprovedChange(SignableChange change, List<Change.Approval> approvals) ->
+                hasCharter() && needsNoApproval(change)
+                        ? AdminResult.Verdict.DONE
+                        : validate(approvals, change.validUntilMillis(), timeMillis);
+        };
     }
 
     private AdminResult.Verdict validate(List<Change.Approval> approvals, long validUntilMillis, long timeMillis) {
@@ -143,12 +140,10 @@ final class AdminRules {
      * harmless enough. An activation of version 0 is the query for a service's active version. Deleting the timers of a
      * revoked client only frees space, because under a charter those timers never fire.
      */
-    private boolean needsNoApproval(AdminOperation operation) {
-        if (operation instanceof AdminOperation.CancelTimers cancel) {
-            return registrations.revokedIds().contains(cancel.change().client());
-        }
-        return operation instanceof AdminOperation.ActivateService serve
-                && serve.change().toVersion() == 0;
+    private boolean needsNoApproval(SignableChange change) {
+        return (change instanceof ServiceChange activation && activation.toVersion() == 0)
+                || (change instanceof TimerCancellation order
+                        && registrations.revokedIds().contains(order.client()));
     }
 
     boolean isApproved(List<Change.Approval> approvals) {

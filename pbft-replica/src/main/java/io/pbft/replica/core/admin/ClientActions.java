@@ -9,6 +9,7 @@ import io.pbft.protocol.governance.Charter;
 import io.pbft.protocol.governance.ClientRecord;
 import io.pbft.protocol.governance.GrantStatus;
 import io.pbft.protocol.governance.Proposal;
+import io.pbft.protocol.membership.AdminOperation;
 import io.pbft.protocol.membership.AdminResult.Verdict;
 import io.pbft.protocol.membership.Change;
 import io.pbft.protocol.membership.QuotaChange;
@@ -241,7 +242,7 @@ final class ClientActions {
         if (!next.active()) {
             grants.recordRevocation(next);
         }
-        history.append(approved);
+        history.append(new AdminOperation.ChangeRegistration(approved));
         registrations.update(next.withConfiguration(history.currentNumber()));
         if (!Objects.equals(before, registrations.activeKey(next.id()))) {
             changedKeys.add(next.id());

@@ -48,22 +48,26 @@ final class ConfigurationHistory {
     }
 
     /** Records {@code operation} in the history under the next configuration number. */
-    void append(Bytes operation) {
+    void append(AdminOperation.ConfigurationChange operation) {
         currentNumber++;
-        operationByConfiguration.put(currentNumber, operation);
+        operationByConfiguration.put(currentNumber, operation.encode());
         changedConfigurations.add(currentNumber);
+        index(operation, currentNumber);
     }
 
-    /** Records a change of a registration under the next configuration number. */
-    void append(Change.Approved approved) {
-        append(new AdminOperation.ChangeRegistration(approved).encode());
-        indexChange(approved.change(), currentNumber);
+    private void index(AdminOperation.ConfigurationChange operation, long configuration) {
+        if (operation instanceof AdminOperation.ChangeRegistration change) {
+            configurationsByNode
+                    .computeIfAbsent(change.registration().id(), id -> new TreeSet<>())
+                    .add(configuration);
+        }
     }
 
-    private void indexChange(Change change, long configuration) {
-        configurationsByNode
-                .computeIfAbsent(change.registration().id(), id -> new TreeSet<>())
-                .add(configuration);
+    private static AdminOperation.ConfigurationChange decode(Bytes recorded) {
+        if (AdminOperation.decode(recorded) instanceof AdminOperation.ConfigurationChange change) {
+            return change;
+        }
+        throw new InvariantViolation("the registry's history contains an operation that creates no configuration");
     }
 
     void remove(long configuration) {
@@ -86,7 +90,7 @@ final class ConfigurationHistory {
     @Nullable
     Change changeAt(long of) {
         Bytes found = operationByConfiguration.get(of);
-        return found != null && AdminOperation.decode(found) instanceof AdminOperation.ChangeRegistration make
+        return found != null && decode(found) instanceof AdminOperation.ChangeRegistration make
                 ? make.approved().change()
                 : null;
     }
@@ -96,13 +100,11 @@ final class ConfigurationHistory {
         if (found == null) {
             return new AdminResult.ChangeProof(Optional.empty());
         }
-        AdminOperation recorded = AdminOperation.decode(found);
-        if (recorded instanceof AdminOperation.AdoptPlan adopt) {
-            return new AdminResult.PlanProof(adopt.plan());
-        }
-        return recorded instanceof AdminOperation.StagePlanForLearners await
-                ? new AdminResult.PlanProof(await.plan())
-                : new AdminResult.ChangeProof(Optional.of(((AdminOperation.ChangeRegistration) recorded).approved()));
+        return switch (decode(found)) {
+            case AdminOperation.PlanChange change -> new AdminResult.PlanProof(change.plan());
+            case AdminOperation.ChangeRegistration change ->
+                new AdminResult.ChangeProof(Optional.of(change.approved()));
+        };
     }
 
     /**
@@ -115,14 +117,11 @@ final class ConfigurationHistory {
      */
     boolean wasExecuted(Plan plan) {
         for (Bytes recorded : operationByConfiguration.descendingMap().values()) {
-            AdminOperation operation = AdminOperation.decode(recorded);
-            Plan before = operation instanceof AdminOperation.StagePlanForLearners await
-                    ? await.plan().plan()
-                    : operation instanceof AdminOperation.AdoptPlan adopt
-                            ? adopt.plan().plan()
-                            : null;
-            if (before != null && (before.era() < plan.era() || before.equals(plan))) {
-                return before.equals(plan);
+            if (decode(recorded) instanceof AdminOperation.PlanChange change) {
+                Plan before = change.plan().plan();
+                if (before.era() < plan.era() || before.equals(plan)) {
+                    return before.equals(plan);
+                }
             }
         }
         return false;
@@ -134,7 +133,7 @@ final class ConfigurationHistory {
         for (TreeSet<Long> numbers :
                 configurationsByNode.tailMap(Administrators.FIRST_ID, true).values()) {
             for (long recorded : numbers) {
-                if (AdminOperation.decode(InvariantViolation.checkNotNull(
+                if (decode(InvariantViolation.checkNotNull(
                                 operationByConfiguration.get(recorded),
                                 "an administrative change is missing from the registry's history"))
                         instanceof AdminOperation.ChangeRegistration make) {
@@ -176,7 +175,7 @@ final class ConfigurationHistory {
      * @param loaded receives each stored operation with its configuration number
      * @return whether the checkpoint contains a configuration number
      */
-    boolean load(List<StateView.Entry> entries, ObjLongConsumer<AdminOperation> loaded) {
+    boolean load(List<StateView.Entry> entries, ObjLongConsumer<AdminOperation.ConfigurationChange> loaded) {
         operationByConfiguration.clear();
         configurationsByNode.clear();
         changedConfigurations.clear();
@@ -189,10 +188,8 @@ final class ConfigurationHistory {
             } else if (SystemEntry.CONFIGURATION_CHANGE.matches(entry.key())) {
                 long configuration = entry.key().getLong(1);
                 operationByConfiguration.put(configuration, entry.value());
-                AdminOperation operation = AdminOperation.decode(entry.value());
-                if (operation instanceof AdminOperation.ChangeRegistration make) {
-                    indexChange(make.approved().change(), configuration);
-                }
+                AdminOperation.ConfigurationChange operation = decode(entry.value());
+                index(operation, configuration);
                 loaded.accept(operation, configuration);
             }
         }

@@ -3,18 +3,13 @@ package io.pbft.replica.core.admin;
 import io.pbft.checkpoint.StateView;
 import io.pbft.crypto.Bytes;
 import io.pbft.crypto.Digest;
-import io.pbft.protocol.governance.Action;
-import io.pbft.protocol.governance.ActionType;
 import io.pbft.protocol.governance.Proposal;
 import io.pbft.protocol.membership.AdminOperation;
 import io.pbft.protocol.membership.AdminResult.Verdict;
 import io.pbft.protocol.membership.ApprovedChange;
 import io.pbft.protocol.membership.EraConfig;
-import io.pbft.protocol.membership.JarChange;
 import io.pbft.protocol.membership.Plan;
-import io.pbft.protocol.membership.ServiceChange;
-import io.pbft.protocol.membership.SettingsChange;
-import io.pbft.protocol.membership.TimerCancellation;
+import io.pbft.protocol.membership.SignableChange;
 import io.pbft.replica.core.replicated.SystemEntry;
 import java.util.List;
 import java.util.Map;
@@ -103,38 +98,14 @@ final class ProposalExecutor {
     }
 
     /** Accepts a valid proposal that changes a service or setting, and returns the operation for the driver. */
-    Optional<AdminOperation> acceptServiceProposal(Proposal.Approved approved, long timeMillis) {
-        Proposal proposal = approved.proposal();
-        if (proposal.kind() != Action.Kind.SERVICE || judge(approved, timeMillis) != Verdict.DONE) {
+    Optional<AdminOperation.ForApplication> acceptServiceProposal(
+            AdminOperation.SubmitProposal submit, long timeMillis) {
+        Optional<SignableChange> change = submit.applicationChange();
+        if (change.isEmpty() || judge(submit.approved(), timeMillis) != Verdict.DONE) {
             return Optional.empty();
         }
-        markAccepted(proposal, timeMillis);
-        return Optional.of(toOperation(proposal.actions().get(0), proposal.expiresMillis()));
-    }
-
-    private static AdminOperation toOperation(Action action, long expiry) {
-        return switch ((ActionType.Service) action.type()) {
-            case ACTIVATE_SERVICE -> {
-                Action.ActivateService activate = (Action.ActivateService) action;
-                ServiceChange change =
-                        new ServiceChange(activate.service(), activate.fromVersion(), activate.toVersion(), expiry);
-                yield new AdminOperation.ActivateService(new ApprovedChange<>(change, List.of()));
-            }
-            case CHANGE_JAR -> {
-                Action.ChangeJar jar = (Action.ChangeJar) action;
-                yield new AdminOperation.ChangeJar(new ApprovedChange<>(new JarChange(jar, expiry), List.of()));
-            }
-            case CHANGE_SETTINGS -> {
-                Action.ChangeSettings set = (Action.ChangeSettings) action;
-                SettingsChange change = new SettingsChange(set.revision(), set.limitBytes(), set.disabled(), expiry);
-                yield new AdminOperation.ChangeSettings(new ApprovedChange<>(change, List.of()));
-            }
-            case CANCEL_TIMERS -> {
-                Action.CancelTimers cancel = (Action.CancelTimers) action;
-                TimerCancellation order = new TimerCancellation(cancel.client(), cancel.name(), expiry);
-                yield new AdminOperation.CancelTimers(new ApprovedChange<>(order, List.of()));
-            }
-        };
+        markAccepted(submit.approved().proposal(), timeMillis);
+        return Optional.of(new ApprovedChange(change.get(), List.of()));
     }
 
     private Verdict stage(long seq, Proposal.Approved approved, long timeMillis) {
@@ -171,7 +142,7 @@ final class ProposalExecutor {
             Plan.Approved plan = derivePlan(waiting, timeMillis);
             if (plan != null && !reusesKey(plan.plan())) {
                 reconfiguration.adoptPlan(seq, plan);
-                history.append(new AdminOperation.AdoptPlan(plan).encode());
+                history.append(new AdminOperation.AdoptPlan(plan));
                 clients.revokeClientsOfExpelled(plan.plan().charter(), timeMillis);
                 clients.ledgerBudgets.onCharterAdopted(plan.plan().charter());
                 clients.identities.onCharterAdopted(plan.plan().charter());

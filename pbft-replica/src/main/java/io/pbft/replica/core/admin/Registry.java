@@ -4,6 +4,7 @@ import io.pbft.checkpoint.StateView;
 import io.pbft.crypto.Bytes;
 import io.pbft.crypto.PublicKey;
 import io.pbft.protocol.Administrators;
+import io.pbft.protocol.MalformedMessage;
 import io.pbft.protocol.Rights;
 import io.pbft.protocol.governance.Action;
 import io.pbft.protocol.governance.Identities;
@@ -11,11 +12,15 @@ import io.pbft.protocol.governance.LedgerBudget;
 import io.pbft.protocol.governance.Ownership;
 import io.pbft.protocol.membership.AdminOperation;
 import io.pbft.protocol.membership.Feature;
+import io.pbft.protocol.membership.JarChange;
 import io.pbft.protocol.membership.LearnerIds;
+import io.pbft.protocol.membership.OutcomeConfirmation;
 import io.pbft.protocol.membership.Plan;
 import io.pbft.protocol.membership.RecoveryAgentIds;
 import io.pbft.protocol.membership.RecoveryPolicy;
 import io.pbft.protocol.membership.Registration;
+import io.pbft.protocol.membership.ServiceChange;
+import io.pbft.protocol.membership.SignableChange;
 import io.pbft.protocol.membership.Succession;
 import io.pbft.protocol.message.Batch;
 import io.pbft.protocol.message.Checkpoint.Boundary;
@@ -308,47 +313,61 @@ public final class Registry implements RegistryView {
      * @param client the sender
      * @param pageBytes the approximate size limit of a listing; one entry always fits
      */
-    public AdminOutcome executeAdminOperation(long seq, int client, Bytes operation, long timeMillis, long pageBytes) {
+    public AdminOutcome executeAdminOperation(
+            long seq, int client, AdminOperation operation, long timeMillis, long pageBytes) {
         return executor.execute(seq, client, operation, timeMillis, pageBytes);
-    }
-
-    /**
-     * Returns whether the application, rather than the registry, executes this administrative operation at {@code seq}.
-     */
-    public boolean isRunByStateMachine(long seq, Bytes operation, long timeMillis) {
-        return executor.isRunByStateMachine(seq, operation, timeMillis);
     }
 
     /**
      * Returns the operation that the application must execute in place of this administrative operation, if any. Call it
      * once per ordered operation, because it accepts a proposal only once.
      */
-    public Optional<Bytes> admitToStateMachine(long seq, Bytes operation, long timeMillis) {
+    public Optional<AdminOperation.ForApplication> admitToStateMachine(
+            long seq, AdminOperation operation, long timeMillis) {
         return executor.admitToStateMachine(seq, operation, timeMillis);
     }
 
-    /** Returns the administrative operations with {@link #confirmationChanges}, whether or not they are approved. */
-    public static Stream<Bytes> jarChanges(Batch batch) {
-        return batch.requests().stream().flatMap(request -> jarChanges(request.statement()));
+    /**
+     * Decodes an administrator's operation. The verifier rejects every undecodable operation except the empty one, which a
+     * client sends to check that its session is accepted. The result is then empty.
+     */
+    public static Optional<AdminOperation> decode(Bytes operation) {
+        try {
+            return Optional.of(AdminOperation.decode(operation));
+        } catch (MalformedMessage e) {
+            return Optional.empty();
+        }
     }
 
-    private static Stream<Bytes> jarChanges(Request request) {
+    private static Stream<AdminOperation> adminOperations(Request request) {
         return request.client() < Administrators.FIRST_ID
                 ? Stream.empty()
-                : request.operations().stream()
-                        .filter(operation ->
-                                confirmationChanges(operation).findAny().isPresent());
+                : request.operations().stream().flatMap(operation -> decode(operation).stream());
     }
 
-    /** Returns the changes of jars in an administrative operation, and any activation of confirmed outcomes for all batches. */
-    public static Stream<Action> confirmationChanges(Bytes operation) {
-        return AdminExecutor.confirmationChanges(operation);
+    /** Returns whether a batch has an operation with a {@link #confirmationChange}, whether or not it is approved. */
+    public static boolean hasJarChange(Batch batch) {
+        return batch.requests().stream()
+                .flatMap(request -> adminOperations(request.statement()))
+                .anyMatch(operation -> confirmationChange(operation).isPresent());
+    }
+
+    /** Returns the action if an operation changes a jar, or activates confirmed outcomes for all batches. */
+    public static Optional<Action> confirmationChange(AdminOperation operation) {
+        SignableChange change = operation.applicationChange().orElse(null);
+        if (change instanceof JarChange jar) {
+            return Optional.of(jar.action());
+        }
+        return change instanceof ServiceChange activation && OutcomeConfirmation.isActivation(activation)
+                ? Optional.of(OutcomeConfirmation.ACTIVATION)
+                : Optional.empty();
     }
 
     @Override
     public boolean hasApprovedChange(long seq, Request request, long timeMillis, Predicate<Action> selected) {
-        return jarChanges(request)
-                .filter(change -> confirmationChanges(change).anyMatch(selected))
+        return adminOperations(request)
+                .filter(operation ->
+                        confirmationChange(operation).filter(selected).isPresent())
                 .anyMatch(change -> executor.isApproved(seq, change, timeMillis));
     }
 
@@ -418,10 +437,11 @@ public final class Registry implements RegistryView {
         clients.load(entries);
         proposals.load(entries);
         boolean found = history.load(entries, (operation, number) -> {
-            if (operation instanceof AdminOperation.AdoptPlan adopt) {
-                renewals.addIfRenewal(number, adopt.plan());
-            } else if (operation instanceof AdminOperation.ChangeRegistration make) {
-                registrations.addHistoricalKey(make.registration().key());
+            switch (operation) {
+                case AdminOperation.AdoptPlan adopt -> renewals.addIfRenewal(number, adopt.plan());
+                case AdminOperation.ChangeRegistration make ->
+                    registrations.addHistoricalKey(make.registration().key());
+                case AdminOperation.StagePlanForLearners _ -> {}
             }
         });
         reconfiguration.load(entries);

@@ -17,13 +17,14 @@
  *   <li>{@code Execution} passes the operation to the {@code Registry}. There, {@code ProposalExecutor} checks the signers
  *       against the {@code Charter}, and rejects an expired, stale or repeated proposal.
  *   <li>{@code ClientActions} applies a change of clients, which takes effect with the next batch. A change of a service or
- *       setting goes to the driver, because the core cannot access the services or their data.
+ *       setting becomes an {@code ApprovedChange} for the driver, because the core cannot access the services or their data.
  *   <li>A change of members or parameters becomes a {@code Plan}, which {@code NextEra} derives. Once any new replicas have
  *       copied the state, {@code ReconfigurationState} schedules the era boundary, at which {@code ReplicaServer} starts the
  *       next era.
  * </ol>
  *
- * <p>Without a charter, administrators sign the same kinds of changes directly, and {@code AdminRules} checks them.
+ * <p>Without a charter, administrators sign the same kinds of changes directly, and {@code AdminRules} checks them. The
+ * two validators must stay separate, because they reach different verdicts and ledgers record those.
  */
 @NullMarked
 package io.pbft.replica.core.admin;

@@ -8,6 +8,7 @@ import io.pbft.protocol.Administrators;
 import io.pbft.protocol.Emitted;
 import io.pbft.protocol.Outcome;
 import io.pbft.protocol.ledger.FiredTimer;
+import io.pbft.protocol.membership.AdminOperation;
 import io.pbft.protocol.membership.AdminResult;
 import io.pbft.protocol.message.Batch;
 import io.pbft.protocol.message.CommitCertificate;
@@ -73,8 +74,11 @@ public final class Execution {
     private final ClientKeyChanges keyChanges;
     private @Nullable RunningBatch runningBatch;
 
-    /** The positions of the running batch's operations that the application executes. The registry executes the rest. */
+    /** The positions of the running batch's operations that the application executes. */
     private final BitSet runByStateMachine = new BitSet();
+
+    /** The running batch's operations that the registry executes, in order. */
+    private final List<RegistryCall> runByRegistry = new ArrayList<>();
 
     private int quotaCallCount;
     private long executedOperations;
@@ -273,13 +277,13 @@ public final class Execution {
         }
         quotaCallCount = calls.size();
         runByStateMachine.clear();
+        runByRegistry.clear();
         for (int position = 0; position < planned.size(); position++) {
             ClientTable.PlannedOperation operation = planned.get(position);
-            Request request = operation.request();
-            Bytes call = operation.rejection() == null ? stateMachineCall(seq, operation) : null;
+            Effect.OperationCall call = operation.rejection() == null ? route(seq, operation) : null;
             if (call != null) {
                 runByStateMachine.set(position);
-                calls.add(new Effect.OperationCall(request.client(), call, registry.permissions(request.client())));
+                calls.add(call);
             }
         }
         return calls;
@@ -289,13 +293,27 @@ public final class Execution {
         return request.client() >= Administrators.FIRST_ID;
     }
 
-    /** Returns the operation that the application executes, or null if the registry executes it. */
-    private @Nullable Bytes stateMachineCall(long seq, ClientTable.PlannedOperation planned) {
-        return isAdminRequest(planned.request())
-                ? registry.admitToStateMachine(seq, planned.operation(), state.agreedTimeMillis())
-                        .orElse(null)
-                : planned.operation();
+    /** Returns the call that the application executes, or adds the operation to {@link #runByRegistry} and returns null. */
+    private Effect.@Nullable OperationCall route(long seq, ClientTable.PlannedOperation planned) {
+        int client = planned.request().client();
+        if (!isAdminRequest(planned.request())) {
+            return new Effect.OperationCall(client, planned.operation(), registry.permissions(client));
+        }
+        Optional<AdminOperation> decoded = Registry.decode(planned.operation());
+        AdminOperation.ForApplication admitted = decoded.flatMap(
+                        operation -> registry.admitToStateMachine(seq, operation, state.agreedTimeMillis()))
+                .orElse(null);
+        if (admitted == null) {
+            runByRegistry.add(new RegistryCall(planned, decoded));
+            return null;
+        }
+        // A proposal is admitted as a different operation, which has no encoding yet.
+        Bytes encoding = admitted.equals(decoded.orElseThrow()) ? planned.operation() : admitted.encode();
+        return new Effect.OperationCall(client, encoding, registry.permissions(client), admitted);
     }
+
+    /** @param operation is empty for the probe of a session, which changes nothing */
+    private record RegistryCall(ClientTable.PlannedOperation planned, Optional<AdminOperation> operation) {}
 
     /**
      * Returns whether a null request counts as progress, which restarts the timer that leads to a view change.
@@ -359,7 +377,6 @@ public final class Execution {
         int next = 0;
         int position = 0;
         int call = quotaCallCount;
-        List<ClientTable.PlannedOperation> administrators = new ArrayList<>();
         for (ClientTable.PlannedOperation planned : done.operations()) {
             boolean hasResult = runByStateMachine.get(position++);
             Outcome refused = planned.rejection();
@@ -374,7 +391,6 @@ public final class Execution {
             }
             deferral.markServed(planned.request().client());
             if (!hasResult) {
-                administrators.add(planned);
                 continue;
             }
             Input.Result result = results.get(next++);
@@ -390,10 +406,10 @@ public final class Execution {
         // The registry's operations run last. The driver has checked the other results against the result budget as it
         // was at the start of the batch. If an administrative result were cached first, it could take space that the
         // driver had already given to one of them, and caching that result would then exceed the budget.
-        for (ClientTable.PlannedOperation planned : administrators) {
-            unsignedReplies.add(replies.buildReply(planned, executeAdminOperation(done.seq(), planned)));
+        for (RegistryCall admin : runByRegistry) {
+            unsignedReplies.add(replies.buildReply(admin.planned(), executeAdminOperation(done.seq(), admin)));
         }
-        return next + administrators.size();
+        return next + runByRegistry.size();
     }
 
     /** Removes the batch's requests from the queue unless they were deferred, and returns whether it removed any. */
@@ -488,7 +504,8 @@ public final class Execution {
     }
 
     /** Executes an administrative operation. Any change takes effect with the next batch. */
-    private ClientTable.CachedReply executeAdminOperation(long seq, ClientTable.PlannedOperation planned) {
+    private ClientTable.CachedReply executeAdminOperation(long seq, RegistryCall call) {
+        ClientTable.PlannedOperation planned = call.planned();
         int client = planned.request().client();
         ResultBudget budget = state.clientTable.resultBudget(Collections.singleton(client));
         Map<Integer, PublicKey> learners = registry.learnerKeys();
@@ -500,8 +517,10 @@ public final class Execution {
                 ? AdminResult.RegistrationPage.BYTES_MAX
                 : budget.shareBytes() - REGISTRATION_PAGE_HEADER_BYTES;
         long configuration = registry.configurationNumber();
-        AdminOutcome executed =
-                registry.executeAdminOperation(seq, client, planned.operation(), state.agreedTimeMillis(), pageBytes);
+        AdminOutcome executed = call.operation()
+                .map(operation ->
+                        registry.executeAdminOperation(seq, client, operation, state.agreedTimeMillis(), pageBytes))
+                .orElse(new AdminOutcome(Bytes.EMPTY, List.of()));
         executed.changedNodes().forEach(keyChanges::onClientChanged);
         keyChanges.onLearnersChanged(learners);
         if (configuration != registry.configurationNumber()) {

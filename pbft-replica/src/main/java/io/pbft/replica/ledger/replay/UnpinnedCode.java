@@ -4,14 +4,14 @@ import io.pbft.crypto.Bytes;
 import io.pbft.crypto.Digest;
 import io.pbft.protocol.Administrators;
 import io.pbft.protocol.BuiltInService;
-import io.pbft.protocol.MalformedMessage;
-import io.pbft.protocol.governance.Action;
 import io.pbft.protocol.membership.AdminOperation;
 import io.pbft.protocol.membership.FeatureLevel;
+import io.pbft.protocol.membership.ServiceChange;
 import io.pbft.protocol.service.JarVersion;
 import io.pbft.protocol.service.Service;
 import io.pbft.replica.StateMachine;
 import io.pbft.replica.VersionedService;
+import io.pbft.replica.core.admin.Registry;
 import io.pbft.replica.ledger.LedgerBody;
 import java.util.List;
 import java.util.Optional;
@@ -52,17 +52,9 @@ final class UnpinnedCode {
             int end = bytes.size() - Service.withoutPrefix(bytes).size();
             return end == 0 ? Optional.empty() : Optional.of(bytes.slice(2, end).toUtf8());
         }
-        try {
-            AdminOperation decoded = AdminOperation.decode(bytes);
-            if (decoded instanceof AdminOperation.SubmitProposal submit
-                    && submit.approved().proposal().actions().get(0) instanceof Action.ActivateService activate) {
-                return Optional.of(activate.service());
-            }
-            return decoded instanceof AdminOperation.ActivateService activate
-                    ? Optional.of(activate.change().service())
-                    : Optional.empty();
-        } catch (MalformedMessage e) {
-            return Optional.empty();
-        }
+        return Registry.decode(bytes).flatMap(AdminOperation::applicationChange).orElse(null)
+                        instanceof ServiceChange activation
+                ? Optional.of(activation.service())
+                : Optional.empty();
     }
 }

@@ -4,7 +4,9 @@ import io.pbft.crypto.Bytes;
 import io.pbft.crypto.Digest;
 import io.pbft.protocol.Administrators;
 import io.pbft.protocol.ledger.FiredTimer;
-import io.pbft.protocol.membership.AdminOperation;
+import io.pbft.protocol.membership.ApprovedChange;
+import io.pbft.protocol.membership.JarChange;
+import io.pbft.protocol.membership.ServiceChange;
 import io.pbft.protocol.service.Service;
 import io.pbft.protocol.wire.WireWriter;
 import io.pbft.replica.core.Effect;
@@ -145,12 +147,11 @@ final class OutcomeComparison {
             return "the operation " + withService(call.operation()) + " (index " + index + ", client " + call.client()
                     + ")";
         }
-        AdminOperation operation = AdminOperation.decode(call.operation());
-        if (operation instanceof AdminOperation.ChangeJar jar) {
-            return "the migration of " + service(jar.change().action().next().service());
+        if (call.admin() instanceof ApprovedChange(JarChange jar, var _)) {
+            return "the migration of " + service(jar.action().next().service());
         }
-        return operation instanceof AdminOperation.ActivateService activation
-                ? "the migration of " + service(activation.change().service())
+        return call.admin() instanceof ApprovedChange(ServiceChange activation, var _)
+                ? "the migration of " + service(activation.service())
                 : "the administrative operation at index " + index;
     }
 

@@ -115,13 +115,12 @@ class ProposalExecutorTest {
     /** Returns the verdict, which is DONE if the operation was passed to the application. */
     private Verdict execute(int client, AdminOperation operation) {
         registry.setFeatureLevel(featureLevel);
-        Verdict verdict =
-                registry.admitToStateMachine(++seq, operation.encode(), now).isPresent()
-                        ? Verdict.DONE
-                        : ((AdminResult.ChangeResult) AdminResult.decode(
-                                        registry.executeAdminOperation(seq, client, operation.encode(), now, 0)
-                                                .result()))
-                                .verdict();
+        Verdict verdict = registry.admitToStateMachine(++seq, operation, now).isPresent()
+                ? Verdict.DONE
+                : ((AdminResult.ChangeResult)
+                                AdminResult.decode(registry.executeAdminOperation(seq, client, operation, now, 0)
+                                        .result()))
+                        .verdict();
         restart();
         return verdict;
     }
@@ -411,7 +410,7 @@ class ProposalExecutorTest {
                     ? Bytes.EMPTY
                     : listed.get(listed.size() - 1).encoded();
             page = (AdminResult.Reservations) AdminResult.decode(registry.executeAdminOperation(
-                            ++seq, OPERATOR, new AdminOperation.ListReservations(after).encode(), now, 256)
+                            ++seq, OPERATOR, new AdminOperation.ListReservations(after), now, 256)
                     .result());
             assertThat(page.keys()).hasSizeBetween(1, 4);
             listed.addAll(page.keys());
@@ -582,8 +581,8 @@ class ProposalExecutorTest {
                                 .approve(id, administrator)),
                 new AdminOperation.AdoptPlan(
                         new Plan(2, first.replicas(), first.parameters(), 0, EXPIRY).approve(id, administrator)),
-                new AdminOperation.ActivateService(new ServiceChange("bank", 1, 2, EXPIRY).approve(id, administrator)),
-                new AdminOperation.CancelTimers(new TimerCancellation(0, "", EXPIRY).approve(id, administrator)));
+                new ServiceChange("bank", 1, 2, EXPIRY).approve(id, administrator),
+                new TimerCancellation(0, "", EXPIRY).approve(id, administrator));
 
         assertThat(submit(new Action.SetThreshold(1))).isEqualTo(Verdict.STALE);
         assertThat(registry.ownership()).isEqualTo(Ownership.NONE);

@@ -108,7 +108,7 @@ class RecoveryKeyTest {
 
     private static Verdict execute(Registry registry, int client, AdminOperation operation) {
         return ((AdminResult.ChangeResult)
-                        AdminResult.decode(registry.executeAdminOperation(330, client, operation.encode(), NOW, 0)
+                        AdminResult.decode(registry.executeAdminOperation(330, client, operation, NOW, 0)
                                 .result()))
                 .verdict();
     }

@@ -418,17 +418,13 @@ class RegistryTest {
         Registry registry = registry(founders());
         AdminResult.RegistrationPage page =
                 (AdminResult.RegistrationPage) AdminResult.decode(registry.executeAdminOperation(
-                                1, Administrators.FIRST_ID, new AdminOperation.ListRegistrations(0).encode(), 1, 100)
+                                1, Administrators.FIRST_ID, new AdminOperation.ListRegistrations(0), 1, 100)
                         .result());
         assertThat(page.registrations()).extracting(Registration::id).containsExactly(0);
         assertThat(page.hasMore()).isTrue();
         AdminResult.RegistrationPage next =
                 (AdminResult.RegistrationPage) AdminResult.decode(registry.executeAdminOperation(
-                                2,
-                                Administrators.FIRST_ID,
-                                new AdminOperation.ListRegistrations(1).encode(),
-                                1,
-                                1 << 10)
+                                2, Administrators.FIRST_ID, new AdminOperation.ListRegistrations(1), 1, 1 << 10)
                         .result());
         assertThat(next.registrations()).hasSize(3);
         assertThat(next.hasMore()).isFalse();
@@ -473,7 +469,7 @@ class RegistryTest {
         assertThat(changes)
                 .as("a replica that is not prepared has the same state")
                 .isEmpty();
-        Bytes begin = new AdminOperation.ActivateRegistry().encode();
+        AdminOperation begin = new AdminOperation.ActivateRegistry();
         registry.executeAdminOperation(41, Administrators.FIRST_ID, begin, 1, 1 << 10);
         registry.executeAdminOperation(42, Administrators.FIRST_ID, begin, 1, 1 << 10);
         assertThat(registry.pendingActivationSeq(42)).isEqualTo(41 + window);
@@ -496,20 +492,18 @@ class RegistryTest {
                 .isZero();
     }
 
-    private static Bytes cancellation(long untilMillis, Signer signer) {
-        return new AdminOperation.CancelTimers(
-                        new TimerCancellation(0, "", untilMillis).approve(CoreHarness.CLUSTER, List.of(signer)))
-                .encode();
+    private static ApprovedChange cancellation(long untilMillis, Signer signer) {
+        return new TimerCancellation(0, "", untilMillis).approve(CoreHarness.CLUSTER, List.of(signer));
     }
 
     @Test
     void timerCancellationReachesTheServiceOnlyIfApprovedInTime() {
         Registry registry = registry(founders());
-        Bytes approved = cancellation(10, signer(world, "key " + ADMIN));
-        Bytes byClient = cancellation(10, signer(world, "key 0"));
-        assertThat(registry.isRunByStateMachine(1, approved, 10)).isTrue();
-        assertThat(registry.isRunByStateMachine(1, approved, 11)).isFalse();
-        assertThat(registry.isRunByStateMachine(1, byClient, 10)).isFalse();
+        ApprovedChange approved = cancellation(10, signer(world, "key " + ADMIN));
+        ApprovedChange byClient = cancellation(10, signer(world, "key 0"));
+        assertThat(registry.admitToStateMachine(1, approved, 10)).contains(approved);
+        assertThat(registry.admitToStateMachine(1, approved, 11)).isEmpty();
+        assertThat(registry.admitToStateMachine(1, byClient, 10)).isEmpty();
         assertThat(AdminResult.decode(registry.executeAdminOperation(1, ADMIN, approved, 11, 1 << 10)
                         .result()))
                 .isEqualTo(new AdminResult.ChangeResult(Verdict.TOO_LATE, 1));
@@ -520,11 +514,10 @@ class RegistryTest {
 
     @Test
     void timerCancellationWithAnInvalidSignatureIsRejected() {
-        ApprovedChange<TimerCancellation> signed =
+        ApprovedChange signed =
                 new TimerCancellation(0, "", 10).approve(CoreHarness.CLUSTER, List.of(signer(world, "key " + ADMIN)));
-        ApprovedChange<TimerCancellation> altered =
-                new ApprovedChange<>(new TimerCancellation(1, "", 10), signed.approvals());
-        Signed<Request> request = request(ADMIN, "key " + ADMIN, 1, new AdminOperation.CancelTimers(altered).encode());
+        ApprovedChange altered = new ApprovedChange(new TimerCancellation(1, "", 10), signed.approvals());
+        Signed<Request> request = request(ADMIN, "key " + ADMIN, 1, altered.encode());
         Batch batch = new Batch(1, List.of(request), List.of(key(world, "key " + ADMIN)));
         assertThatThrownBy(() -> world.verified(NodeId.replica(0), new BatchBody(batch)))
                 .hasMessageContaining("not signed by whom it names");
@@ -533,20 +526,15 @@ class RegistryTest {
     @Test
     void quotaChangeNeedsValidSignaturesOfAdministratorsInTime() {
         QuotaChange change = new QuotaChange(0, 0, 1_000, 10);
-        ApprovedChange<QuotaChange> signed =
-                change.approve(CoreHarness.CLUSTER, List.of(signer(world, "key " + ADMIN)));
-        ApprovedChange<QuotaChange> byClient = change.approve(CoreHarness.CLUSTER, List.of(signer(world, "key 0")));
+        ApprovedChange signed = change.approve(CoreHarness.CLUSTER, List.of(signer(world, "key " + ADMIN)));
+        ApprovedChange byClient = change.approve(CoreHarness.CLUSTER, List.of(signer(world, "key 0")));
         Registry registry = registry(founders());
-        assertThat(registry.isRunByStateMachine(1, new AdminOperation.ChangeQuota(signed).encode(), 10))
-                .isTrue();
-        assertThat(registry.isRunByStateMachine(1, new AdminOperation.ChangeQuota(signed).encode(), 11))
-                .isFalse();
-        assertThat(registry.isRunByStateMachine(1, new AdminOperation.ChangeQuota(byClient).encode(), 10))
-                .isFalse();
+        assertThat(registry.admitToStateMachine(1, signed, 10)).contains(signed);
+        assertThat(registry.admitToStateMachine(1, signed, 11)).isEmpty();
+        assertThat(registry.admitToStateMachine(1, byClient, 10)).isEmpty();
 
         for (AdminOperation forged : List.of(
-                new AdminOperation.ChangeQuota(
-                        new ApprovedChange<>(new QuotaChange(0, 1, 1_000, 10), signed.approvals())),
+                new ApprovedChange(new QuotaChange(0, 1, 1_000, 10), signed.approvals()),
                 QuotaChange.approvedByProposal(0, 1))) {
             Batch batch = new Batch(
                     1,
@@ -561,12 +549,10 @@ class RegistryTest {
     @CsvSource({"6, DONE", "7, OUTDATED"})
     void changeThatOnlyARotationInItsBatchApprovesIsRefusedFromLevel7(int level, AdminResult.Verdict verdict) {
         Registration rotated = registration(ADMIN, key(world, "next"), GenesisRegistry.FIRST_CONFIGURATION_NUMBER);
-        Bytes rotate = new AdminOperation.ChangeRegistration(
-                        new Change(rotated, 10).approve(CoreHarness.CLUSTER, List.of(signer(world, "key " + ADMIN))))
-                .encode();
-        Bytes limit = new AdminOperation.ChangeSettings(new SettingsChange(0, 1_000, Set.of(), 10)
-                        .approve(CoreHarness.CLUSTER, List.of(signer(world, "next"))))
-                .encode();
+        AdminOperation rotate = new AdminOperation.ChangeRegistration(
+                new Change(rotated, 10).approve(CoreHarness.CLUSTER, List.of(signer(world, "key " + ADMIN))));
+        AdminOperation limit =
+                new SettingsChange(0, 1_000, Set.of(), 10).approve(CoreHarness.CLUSTER, List.of(signer(world, "next")));
         Registry registry = registry(founders());
         registry.setFeatureLevel(level);
 
@@ -582,20 +568,14 @@ class RegistryTest {
     @Test
     void settingsChangeNeedsValidSignaturesOfAdministratorsInTime() {
         SettingsChange change = new SettingsChange(0, 1_000, Set.of(), 10);
-        ApprovedChange<SettingsChange> signed =
-                change.approve(CoreHarness.CLUSTER, List.of(signer(world, "key " + ADMIN)));
-        ApprovedChange<SettingsChange> byClient = change.approve(CoreHarness.CLUSTER, List.of(signer(world, "key 0")));
+        ApprovedChange signed = change.approve(CoreHarness.CLUSTER, List.of(signer(world, "key " + ADMIN)));
+        ApprovedChange byClient = change.approve(CoreHarness.CLUSTER, List.of(signer(world, "key 0")));
         Registry registry = registry(founders());
-        assertThat(registry.isRunByStateMachine(1, new AdminOperation.ChangeSettings(signed).encode(), 10))
-                .isTrue();
-        assertThat(registry.isRunByStateMachine(1, new AdminOperation.ChangeSettings(signed).encode(), 11))
-                .isFalse();
-        assertThat(registry.isRunByStateMachine(1, new AdminOperation.ChangeSettings(byClient).encode(), 10))
-                .isFalse();
+        assertThat(registry.admitToStateMachine(1, signed, 10)).contains(signed);
+        assertThat(registry.admitToStateMachine(1, signed, 11)).isEmpty();
+        assertThat(registry.admitToStateMachine(1, byClient, 10)).isEmpty();
 
-        Bytes altered = new AdminOperation.ChangeSettings(
-                        new ApprovedChange<>(new SettingsChange(0, 1, Set.of(), 10), signed.approvals()))
-                .encode();
+        Bytes altered = new ApprovedChange(new SettingsChange(0, 1, Set.of(), 10), signed.approvals()).encode();
         Batch batch =
                 new Batch(1, List.of(request(ADMIN, "key " + ADMIN, 1, altered)), List.of(key(world, "key " + ADMIN)));
         assertThatThrownBy(() -> world.verified(NodeId.replica(0), new BatchBody(batch)))

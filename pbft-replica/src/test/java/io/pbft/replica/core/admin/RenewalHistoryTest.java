@@ -88,10 +88,9 @@ class RenewalHistoryTest {
     }
 
     private AdminResult execute(int client, AdminOperation operation) {
-        assertThat(registry.isRunByStateMachine(1, operation.encode(), now)).isFalse();
-        return AdminResult.decode(
-                registry.executeAdminOperation(era.base().seq() + 1, client, operation.encode(), now, 0)
-                        .result());
+        assertThat(registry.admitToStateMachine(1, operation, now)).isEmpty();
+        return AdminResult.decode(registry.executeAdminOperation(era.base().seq() + 1, client, operation, now, 0)
+                .result());
     }
 
     private Verdict verdict(int client, AdminOperation operation) {
@@ -132,7 +131,7 @@ class RenewalHistoryTest {
 
     private Verdict activate(Signer signer) {
         ServiceChange change = new ServiceChange(KeyRenewal.PRUNING_SERVICE, 1, 2, now);
-        return verdict(ADMIN, new AdminOperation.ActivateService(change.approve(first.clusterId(), List.of(signer))));
+        return verdict(ADMIN, change.approve(first.clusterId(), List.of(signer)));
     }
 
     @Test
