@@ -132,6 +132,8 @@ public final class AdminSession extends AdminConnection implements KeyRotation.S
             case UNKNOWN_CLIENT -> "; see: pbft config" + dir;
             case RETIRED_KEY -> ". Cancel it first: pbft member cancel" + dir;
             case ALREADY_REPLACED -> ". Start the new replica, or replace it with 'pbft member replace'";
+            case ALREADY_COMMITTED ->
+                ". Wait for it with 'pbft member wait', then undo it with the other 'pbft member' commands";
             case AMBIGUOUS_WITHDRAWAL ->
                 ". Run 'pbft member cancel', then repeat the changes that you want. Nothing was changed";
             case PENDING_DROPPED -> ". Add the joining replicas again with 'pbft member add'";

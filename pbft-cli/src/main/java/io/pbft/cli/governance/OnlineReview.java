@@ -89,7 +89,7 @@ record OnlineReview(AdminClient admin, ClusterConfig cluster, OrganizationDirect
 
     /** Confirms the removal of replicas that may have the only copy of ledger entries. */
     void confirmLedgerGaps(Proposal proposal, RiskOptions risks) {
-        risks.confirm(admin.removalRisks(cluster, DataRisks.leaving(cluster, proposal), risks::note));
+        risks.confirm(admin.removalRisks(cluster, DataRisks.leaving(cluster, proposal.actions()), risks::note));
     }
 
     private boolean lacksKey(Action.SetReplicaKey set) {

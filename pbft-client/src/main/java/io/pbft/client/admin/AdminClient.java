@@ -1,12 +1,15 @@
 package io.pbft.client.admin;
 
+import static io.pbft.client.admin.internal.SignedChanges.NO_OWNER;
+
 import io.pbft.client.ClientConfig;
 import io.pbft.client.admin.internal.AdminConnection;
 import io.pbft.client.admin.internal.CharterAdoption;
-import io.pbft.client.admin.internal.ClientChanges;
 import io.pbft.client.admin.internal.DataRisks;
+import io.pbft.client.admin.internal.FreeText;
 import io.pbft.client.admin.internal.GrantQueries;
 import io.pbft.client.admin.internal.JarManager;
+import io.pbft.client.admin.internal.Outcome;
 import io.pbft.client.admin.internal.PendingPlan;
 import io.pbft.client.admin.internal.ProposalStatusQuery;
 import io.pbft.client.admin.internal.Proposals;
@@ -14,6 +17,7 @@ import io.pbft.client.admin.internal.Reconfiguration;
 import io.pbft.client.admin.internal.ReservationQueries;
 import io.pbft.client.admin.internal.ServiceActivation;
 import io.pbft.client.admin.internal.SettingsChanges;
+import io.pbft.client.admin.internal.SignedChanges;
 import io.pbft.crypto.Bytes;
 import io.pbft.crypto.Ed25519;
 import io.pbft.crypto.KeyFiles;
@@ -27,12 +31,14 @@ import io.pbft.protocol.ProtocolParameters;
 import io.pbft.protocol.Rights;
 import io.pbft.protocol.governance.Action;
 import io.pbft.protocol.governance.Charter;
+import io.pbft.protocol.governance.ClientRecord;
 import io.pbft.protocol.governance.GrantStatus;
 import io.pbft.protocol.governance.LedgerBudget;
 import io.pbft.protocol.governance.Organization;
 import io.pbft.protocol.governance.Proposal;
 import io.pbft.protocol.membership.AdminResult;
 import io.pbft.protocol.membership.Change.Approval;
+import io.pbft.protocol.membership.ParameterValues;
 import io.pbft.protocol.membership.Plan;
 import io.pbft.protocol.service.JarVersion;
 import io.pbft.protocol.service.WorkLimits;
@@ -40,9 +46,10 @@ import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
 import java.util.Optional;
-import java.util.OptionalInt;
 import java.util.function.Consumer;
+import java.util.function.Function;
 import java.util.function.Supplier;
+import java.util.stream.IntStream;
 import org.jetbrains.annotations.ApiStatus;
 
 /**
@@ -153,22 +160,30 @@ public final class AdminClient implements AutoCloseable {
 
     /** Registers a client and returns its ID. The client can connect immediately. */
     public int addClient(PublicKey key, String name, Rights rights) {
-        return new ClientChanges(connection).add(key, name, rights).id();
+        return apply(text -> List.of(text.action(
+                        name, label -> new Action.AddClient(new ClientRecord(key, label, NO_OWNER, rights), 0))))
+                .client();
     }
 
     /** Replaces a client's permissions. They apply to every operation that is ordered after this call. */
     public void setRights(int clientId, Rights rights) {
-        new ClientChanges(connection).setRights(clientId, rights);
+        updateClient(clientId, Optional.empty(), Optional.of(rights));
     }
 
     /** Replaces a client's key. Replicas no longer execute requests signed with the old key. */
     public void rotateClientKey(int clientId, PublicKey key) {
-        new ClientChanges(connection).rotateKey(clientId, key);
+        updateClient(clientId, Optional.of(key), Optional.empty());
+    }
+
+    private void updateClient(int id, Optional<PublicKey> key, Optional<Rights> rights) {
+        ClientRecord before = ClientRecord.of(connection.requireClient(connection.readRegistry(), id));
+        ClientRecord after = new ClientRecord(key.orElse(before.key()), "", NO_OWNER, rights.orElse(before.rights()));
+        apply(_ -> List.of(new Action.UpdateClient(id, before, after)));
     }
 
     /** Permanently revokes a client's access and cancels its timers. */
     public void revokeClient(int clientId) {
-        new ClientChanges(connection).revoke(clientId, false);
+        apply(_ -> List.of(new Action.RevokeClient(clientId, "")));
     }
 
     /** Returns the active version of a service. Every replica must be reachable and have the service installed. */
@@ -181,8 +196,8 @@ public final class AdminClient implements AutoCloseable {
      * reachable and have all versions up to the requested one installed.
      */
     public void activateService(String service, int version) {
-        requireAccepted(() -> new DataRisks(connection).ofActivation(service, version));
-        new ServiceActivation(connection, service).activate(version, false);
+        int before = new ServiceActivation(connection, service).activate(version, true);
+        apply(text -> List.of(text.action(service, name -> new Action.ActivateService(name, before, version))));
     }
 
     /** Returns the pinned jar of each service that has one or was retired, as f + 1 replicas report it. */
@@ -198,16 +213,12 @@ public final class AdminClient implements AutoCloseable {
      * must be reachable and hold the jar.
      */
     public void activateJar(JarVersion jar) {
-        JarManager changes = new JarManager(connection);
-        Action.ChangeJar change = changes.activation(jar);
-        requireAccepted(() -> DataRisks.ofActivation(changes, change));
-        changes.apply(change, false);
+        apply(_ -> List.of(jarActivation(jar)));
     }
 
     /** Makes a service reject all requests until the jar with its next version is activated. The service keeps its data. */
     public void retireService(String service) {
-        JarManager changes = new JarManager(connection);
-        changes.apply(changes.retirement(service), false);
+        apply(_ -> List.of(retirement(service)));
     }
 
     /** Returns the limit on the state's size, the size itself, and the disabled services. */
@@ -222,7 +233,7 @@ public final class AdminClient implements AutoCloseable {
      * @param limitBytes the limit, which may be below the current size, or 0 to remove it
      */
     public void setStateLimit(long limitBytes) {
-        new SettingsChanges(connection).setStateLimit(limitBytes, false);
+        apply(_ -> List.of(SettingsChanges.withLimit(new SettingsChanges(connection).unchanged(), limitBytes)));
     }
 
     /** Returns the grants under which organizations manage their own clients; see {@link Action.UseGrant}. */
@@ -251,7 +262,7 @@ public final class AdminClient implements AutoCloseable {
      * @param limitBytes the limit, which may be below the current usage, or 0 to remove the quota
      */
     public void setQuota(int clientId, long limitBytes) {
-        new SettingsChanges(connection).setQuota(clientId, limitBytes, false);
+        apply(_ -> List.of(new Action.SetQuota(clientId, limitBytes)));
     }
 
     /**
@@ -259,7 +270,7 @@ public final class AdminClient implements AutoCloseable {
      * a setting, like {@link #setStateLimit}.
      */
     public void setServiceEnabled(BuiltInService service, boolean enabled) {
-        new SettingsChanges(connection).setServiceEnabled(service, enabled, false);
+        apply(_ -> List.of(SettingsChanges.withService(new SettingsChanges(connection).unchanged(), service, enabled)));
     }
 
     /**
@@ -270,23 +281,24 @@ public final class AdminClient implements AutoCloseable {
      * @see #awaitMembers
      */
     public void addMember(ReplicaInfo joining) {
-        Reconfiguration change = newReconfiguration();
-        change.stageMembers(change.replicasWith(joining, OptionalInt.empty()));
+        apply(text -> List.of(addition(joining, text)));
+    }
+
+    private static Action addition(ReplicaInfo joining, FreeText text) {
+        return text.action(
+                joining.host(),
+                host -> new Action.AddReplica(
+                        NO_OWNER, new ReplicaInfo(joining.id(), host, joining.port(), joining.publicKey())));
     }
 
     /** Works like {@link #addMember}, and removes another replica at the moment when the new one becomes a member. */
     public void replaceMember(int leavingId, ReplicaInfo joining) {
-        Reconfiguration change = newReconfiguration();
-        List<ReplicaInfo> replicas = change.replicasWith(joining, OptionalInt.of(leavingId));
-        requireAccepted(() -> removalRisks(change.currentConfig(), List.of(leavingId), note -> {}));
-        change.stageMembers(replicas);
+        apply(text -> List.of(new Action.RemoveReplica(leavingId), addition(joining, text)));
     }
 
     /** Removes a member and waits until it no longer votes, or withdraws a replica that has not joined yet. */
     public void removeMember(int replicaId) {
-        Reconfiguration change = newReconfiguration();
-        requireAccepted(() -> removalRisks(change.currentConfig(), List.of(replicaId), note -> {}));
-        change.removeReplica(replicaId);
+        apply(_ -> List.of(new Action.RemoveReplica(replicaId)));
     }
 
     /**
@@ -296,10 +308,7 @@ public final class AdminClient implements AutoCloseable {
      * <p>This client keeps the addresses with which it connected, so connect again with {@link #config} afterwards.
      */
     public void moveMember(int replicaId, String host, int port) {
-        Reconfiguration change = newReconfiguration();
-        change.applyAndAwaitEra(
-                change.replicasWithAddress(replicaId, host, port),
-                change.currentConfig().parameters());
+        apply(text -> List.of(text.action(host, name -> new Action.MoveReplica(replicaId, name, port))));
     }
 
     /** Returns the members that the cluster will have after the pending membership change, if there is one. */
@@ -309,9 +318,8 @@ public final class AdminClient implements AutoCloseable {
 
     /** Cancels the pending membership change, if there is one. */
     public void cancelPendingMembers() {
-        Reconfiguration change = newReconfiguration();
-        if (change.pendingPlan().isPresent()) {
-            change.cancelPending();
+        if (pendingMembers().isPresent()) {
+            apply(_ -> List.of(new Action.SetThreshold(0)));
         }
     }
 
@@ -333,8 +341,11 @@ public final class AdminClient implements AutoCloseable {
      * {@code cluster.json} in that case.
      */
     public void setParameters(ProtocolParameters parameters) {
-        Reconfiguration change = newReconfiguration();
-        change.applyAndAwaitEra(change.currentConfig().replicas(), parameters);
+        int[] values = ParameterValues.toArray(parameters);
+        apply(_ -> IntStream.range(0, values.length)
+                .<Action>mapToObj(
+                        i -> new Action.SetParameter(ParameterValues.names().get(i), values[i]))
+                .toList());
     }
 
     /** Returns the active charter, or {@link Charter#NONE}. */
@@ -410,7 +421,7 @@ public final class AdminClient implements AutoCloseable {
     @ApiStatus.Internal
     @SuppressWarnings("exports")
     public ProposalResult submit(Proposal proposal, List<Approval> approvals) {
-        requireAccepted(() -> new DataRisks(connection).of(proposal));
+        requireAccepted(() -> new DataRisks(connection).of(proposal.actions()));
         return new Proposals(connection).submit(proposal, approvals);
     }
 
@@ -440,6 +451,21 @@ public final class AdminClient implements AutoCloseable {
     @SuppressWarnings("exports")
     public List<String> activationRisks(Proposal proposal) {
         return new DataRisks(connection).ofActivations(proposal);
+    }
+
+    /** Reviews the actions, and submits them with the administrators' signatures. */
+    private Outcome apply(Function<FreeText, List<Action>> builder) {
+        FreeText text = new FreeText();
+        List<Action> actions;
+        try {
+            actions = builder.apply(text);
+        } catch (IllegalArgumentException e) {
+            throw new AdminException(AdminException.Reason.INVALID_REQUEST, String.valueOf(e.getMessage()), e);
+        }
+        requireAccepted(() -> new DataRisks(connection).of(actions));
+        return new SignedChanges(
+                        connection, new Reconfiguration.Listener() {}, new SignedChanges.NodeFiles() {}, text, false)
+                .submit(actions);
     }
 
     private void requireAccepted(Supplier<List<String>> check) {

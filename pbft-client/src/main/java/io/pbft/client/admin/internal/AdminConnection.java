@@ -25,6 +25,7 @@ import io.pbft.protocol.membership.AdminOperation;
 import io.pbft.protocol.membership.AdminResult;
 import io.pbft.protocol.membership.AdminResult.Verdict;
 import io.pbft.protocol.membership.Change;
+import io.pbft.protocol.membership.Feature;
 import io.pbft.protocol.membership.FeatureLevel;
 import io.pbft.protocol.membership.JarChange;
 import io.pbft.protocol.membership.Plan;
@@ -308,6 +309,11 @@ public class AdminConnection implements AutoCloseable {
         return StatusProbe.queryAll(active, clientConfig);
     }
 
+    /** Returns the reason why each unreachable member does not respond, if this connection can determine it. */
+    protected Map<Integer, String> probeProblems(ClusterConfig active) {
+        return Map.of();
+    }
+
     /** Returns the IDs of the members that currently serve requests. */
     protected Set<Integer> servingReplicas(ClusterConfig active) {
         return replicaSummaries(active).entrySet().stream()
@@ -412,6 +418,24 @@ public class AdminConnection implements AutoCloseable {
         }
         if (signers.size() < registry.requiredSignatures()) {
             throw rejectionException(Verdict.NOT_APPROVED, registry);
+        }
+    }
+
+    /** Returns the client with this ID, which may be revoked. */
+    public Registration requireClient(RegistrySnapshot registry, int id) {
+        return registry.find(id)
+                .filter(entry -> !entry.isAdministrator())
+                .orElseThrow(() -> new AdminException(
+                        Reason.INVALID_REQUEST, "there is no client " + id + adviceText(ErrorAdvice.UNKNOWN_CLIENT)));
+    }
+
+    /** Checks the feature level before a limit to operations is sent, because a replica of 0.9.0 would reject its whole batch. */
+    void requireOperationLimits() {
+        if (!Feature.OPERATION_LIMITS.isActiveAt(new JarManager(this).featureLevel())) {
+            throw new AdminException(
+                    Reason.UNSAFE,
+                    "cannot limit a client to operations, because that needs feature level 7. Upgrade all replicas, and"
+                            + " run 'pbft upgrade activate --latest'");
         }
     }
 

@@ -37,19 +37,20 @@ public final class DataRisks {
         this.connection = connection;
     }
 
-    /** Returns the risks of a proposal. It queries the cluster only for the actions that can have one. */
-    public List<String> of(Proposal proposal) {
+    /** Returns the risks of some actions. It queries the cluster only for the actions that can have one. */
+    public List<String> of(List<Action> actions) {
         List<String> risks = new ArrayList<>();
-        for (Action action : proposal.actions()) {
+        for (Action action : actions) {
             if (action instanceof Action.ChangeJar change) {
                 risks.addAll(ofActivation(new JarManager(connection), change));
+            } else if (action instanceof Action.ActivateService activate) {
+                risks.addAll(ofActivation(activate.service(), activate.toVersion()));
             }
         }
-        risks.addAll(ofActivations(proposal));
-        if (proposal.actions().stream()
+        if (actions.stream()
                 .anyMatch(action -> action instanceof Action.RemoveReplica || action instanceof Action.Expel)) {
             ClusterConfig cluster = connection.activeConfig(connection.eraStatus());
-            risks.addAll(ofRemoval(cluster, leaving(cluster, proposal), note -> {}));
+            risks.addAll(ofRemoval(cluster, leaving(cluster, actions), note -> {}));
         }
         return risks;
     }
@@ -89,9 +90,9 @@ public final class DataRisks {
     }
 
     /** Returns the IDs of the replicas that a proposal removes. */
-    public static List<Integer> leaving(ClusterConfig cluster, Proposal proposal) {
+    public static List<Integer> leaving(ClusterConfig cluster, List<Action> actions) {
         List<Integer> leaving = new ArrayList<>();
-        for (Action action : proposal.actions()) {
+        for (Action action : actions) {
             if (action instanceof Action.RemoveReplica removal) {
                 leaving.add(removal.id());
             } else if (action instanceof Action.Expel expulsion) {

@@ -12,6 +12,7 @@ public enum ErrorAdvice {
     UNKNOWN_CLIENT(". Check the list of clients"),
     RETIRED_KEY(". Cancel it first"),
     ALREADY_REPLACED(". Start the new replica, or replace it"),
+    ALREADY_COMMITTED(". Wait until it has taken effect, then undo it"),
     AMBIGUOUS_WITHDRAWAL(". Cancel the whole change, then repeat the parts that you want"),
     PENDING_DROPPED(". Add the joining replicas again"),
     STILL_PENDING(". Check that the new replicas are running"),

@@ -4,6 +4,7 @@ import io.pbft.client.RejectedException;
 import io.pbft.client.admin.AdminException;
 import io.pbft.client.admin.AdminException.Reason;
 import io.pbft.client.admin.ProposalStatus;
+import io.pbft.crypto.PublicKey;
 import io.pbft.protocol.ClusterConfig;
 import io.pbft.protocol.ClusterConfig.ReplicaInfo;
 import io.pbft.protocol.ProtocolParameters;
@@ -163,6 +164,14 @@ public final class Reconfiguration {
                 .toList();
     }
 
+    /** Returns the current members, with a new key for one of them. */
+    List<ReplicaInfo> replicasWithKey(int id, PublicKey key) {
+        connection.requireUnusedKey(key, connection.readRegistry());
+        return currentConfig.replicas().stream()
+                .map(replica -> replica.id() == id ? new ReplicaInfo(id, replica.host(), replica.port(), key) : replica)
+                .toList();
+    }
+
     /** Returns the settings of proactive recovery after this change. */
     public RecoveryPolicy recoveryPolicy() {
         return recoveryPolicy;
@@ -226,6 +235,18 @@ public final class Reconfiguration {
         long number = submitPending(plan);
         notifyPendingSigned(plan, currentConfig);
         return number;
+    }
+
+    /** Returns whether a change is pending, and fails if it cannot be cancelled. */
+    boolean checkCancellation() {
+        if (isPlanCommitted()) {
+            throw new AdminException(
+                    Reason.CONFLICT,
+                    "cannot cancel the reconfiguration, because it is already committed"
+                            + connection.adviceText(ErrorAdvice.ALREADY_COMMITTED));
+        }
+        pendingPlan().ifPresent(_ -> connection.requireSignatures(connection.readRegistry()));
+        return pendingPlan().isPresent();
     }
 
     /** Cancels the pending change by replacing it with a plan that has no new replicas. */

@@ -32,7 +32,9 @@ public final class ServiceActivation {
         this.service = service;
         this.activeConfig = connection.activeConfig(connection.eraStatus());
         this.replicaSummaries = connection.replicaSummaries(activeConfig);
-        this.probeProblems = Map.of();
+        this.probeProblems = replicaSummaries.size() < activeConfig.replicas().size()
+                ? connection.probeProblems(activeConfig)
+                : Map.of();
     }
 
     /** Uses replica statuses that the caller has already collected, and its reasons for the missing ones. */

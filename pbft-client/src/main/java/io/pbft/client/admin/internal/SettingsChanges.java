@@ -5,6 +5,7 @@ import io.pbft.client.admin.AdminException.Reason;
 import io.pbft.protocol.BuiltInService;
 import io.pbft.protocol.ClientQuota;
 import io.pbft.protocol.ClusterSettings;
+import io.pbft.protocol.governance.Action;
 import io.pbft.protocol.membership.AdminOperation;
 import io.pbft.protocol.membership.AdminResult;
 import io.pbft.protocol.membership.QuotaChange;
@@ -57,6 +58,25 @@ public final class SettingsChanges {
             disabled.remove(service);
         }
         return change(before, before.limitBytes(), disabled, dryRun);
+    }
+
+    /** Returns an action that keeps the present settings, from which a caller derives its change. */
+    public Action.ChangeSettings unchanged() {
+        ClusterSettings now = read();
+        return new Action.ChangeSettings(now.revision(), now.limitBytes(), now.disabled());
+    }
+
+    public static Action withLimit(Action.ChangeSettings before, long limitBytes) {
+        return new Action.ChangeSettings(before.revision(), limitBytes, before.disabled());
+    }
+
+    public static Action withService(Action.ChangeSettings before, BuiltInService service, boolean enabled) {
+        Set<BuiltInService> disabled = EnumSet.of(service);
+        disabled.addAll(before.disabled());
+        if (enabled) {
+            disabled.remove(service);
+        }
+        return new Action.ChangeSettings(before.revision(), before.limitBytes(), disabled);
     }
 
     /** Returns all quotas in order of their client IDs. */
