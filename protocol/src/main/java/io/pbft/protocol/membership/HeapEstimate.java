@@ -1,4 +1,4 @@
-package io.pbft.replica.server.doctor;
+package io.pbft.protocol.membership;
 
 import io.pbft.protocol.Limits;
 import io.pbft.protocol.ProtocolParameters;

@@ -1,4 +1,4 @@
-package io.pbft.replica.server.doctor;
+package io.pbft.protocol.membership;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
