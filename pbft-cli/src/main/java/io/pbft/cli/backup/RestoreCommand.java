@@ -200,7 +200,7 @@ public final class RestoreCommand implements Callable<Integer> {
         }
         clients.ownerRisk().ifPresent(found::add);
         clients.grantRisk().ifPresent(found::add);
-        clients.quotaRisk().ifPresent(found::add);
+        clients.quotaNote().ifPresent(risks::note);
         risks.confirm(found);
     }
 

@@ -81,7 +81,7 @@ final class RestoredClients {
                         + " clients and do not hand out their new keys.");
     }
 
-    Optional<String> quotaRisk() {
+    Optional<String> quotaNote() {
         return hasQuotas
                 ? Optional.of("A restore drops the clients' quotas. Set them again before you hand out the new keys.")
                 : Optional.empty();
