@@ -4,7 +4,6 @@ import io.pbft.client.admin.ProposalStatus;
 import io.pbft.protocol.ClusterConfig;
 import io.pbft.protocol.ClusterSettings;
 import io.pbft.protocol.governance.Action;
-import io.pbft.protocol.governance.ActionType;
 import io.pbft.protocol.governance.ClientRecord;
 import io.pbft.protocol.governance.Proposal;
 import io.pbft.protocol.membership.AdminOperation;
@@ -74,24 +73,17 @@ public record ProposalStatusQuery(AdminConnection connection, Proposal proposal)
                             .anyMatch(client ->
                                     proposal.actions().stream().anyMatch(action -> conflicts(action, client)));
         }
-        Action first = proposal.actions().get(0);
-        return switch ((ActionType.Service) first.type()) {
-            case CHANGE_SETTINGS -> {
-                Action.ChangeSettings change = (Action.ChangeSettings) first;
-                yield new SettingsChanges(connection).read().revision() > change.revision();
-            }
-            case ACTIVATE_SERVICE -> {
-                Action.ActivateService activate = (Action.ActivateService) first;
-                yield version(service(activate.service())) > activate.fromVersion();
-            }
-            case CHANGE_JAR -> {
-                Action.ChangeJar change = (Action.ChangeJar) first;
+        return switch (proposal.actions(Action.Service.class).getFirst()) {
+            case Action.ChangeSettings change ->
+                new SettingsChanges(connection).read().revision() > change.revision();
+            case Action.ActivateService activate -> version(service(activate.service())) > activate.fromVersion();
+            case Action.ChangeJar change -> {
                 Optional<Entry> now = service(change.next().service());
                 yield version(now) > change.previousVersion()
                         || now.flatMap(Entry::toJarVersion).stream()
                                 .anyMatch(jar -> !jar.digest().equals(change.replaced()));
             }
-            case CANCEL_TIMERS -> false;
+            case Action.CancelTimers _ -> false;
         };
     }
 
@@ -109,24 +101,18 @@ public record ProposalStatusQuery(AdminConnection connection, Proposal proposal)
         if (proposal.kind() != Action.Kind.SERVICE) {
             return ProposalStatus.EXECUTED;
         }
-        Action first = proposal.actions().get(0);
-        return switch ((ActionType.Service) first.type()) {
-            case CHANGE_SETTINGS -> {
-                Action.ChangeSettings change = (Action.ChangeSettings) first;
+        return switch (proposal.actions(Action.Service.class).getFirst()) {
+            case Action.ChangeSettings change -> {
                 ClusterSettings now = new SettingsChanges(connection).read();
                 boolean matches = now.limitBytes() == change.limitBytes()
                         && now.disabled().equals(change.disabled());
                 yield outcome(now.revision(), change.revision() + 1, matches);
             }
-            case ACTIVATE_SERVICE -> {
-                Action.ActivateService activate = (Action.ActivateService) first;
-                yield activationOutcome(activate.toVersion(), service(activate.service()));
-            }
-            case CHANGE_JAR -> {
-                Action.ChangeJar change = (Action.ChangeJar) first;
-                yield jarOutcome(change.next(), service(change.next().service()));
-            }
-            case CANCEL_TIMERS -> ProposalStatus.EXECUTED;
+            case Action.ActivateService activate ->
+                activationOutcome(activate.toVersion(), service(activate.service()));
+            case Action.ChangeJar change ->
+                jarOutcome(change.next(), service(change.next().service()));
+            case Action.CancelTimers _ -> ProposalStatus.EXECUTED;
         };
     }
 
