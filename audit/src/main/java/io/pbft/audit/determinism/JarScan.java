@@ -1,8 +1,10 @@
 package io.pbft.audit.determinism;
 
+import io.pbft.client.admin.internal.review.ScannedJar;
 import io.pbft.protocol.membership.FeatureLevel;
 import io.pbft.replica.host.HostedJar;
 import io.pbft.replica.host.environment.JarEnvironment;
+import io.pbft.replica.host.legacy.NewApi;
 import io.pbft.replica.host.limits.AgreedCode;
 import io.pbft.replica.service.PinnedJar;
 import io.pbft.replica.service.ServiceProvider;
@@ -148,38 +150,53 @@ public final class JarScan {
 
     /** Prints the warnings at this feature level, for a command that makes a cluster run the jar. */
     public static void print(Path file, int level, PrintWriter err) {
-        print(file, warnings(file, level), err);
+        warnings(file, level)
+                .forEach(warning ->
+                        err.println(TerminalText.escapeLine("Note: " + file.getFileName() + ": " + warning)));
     }
 
-    /** Fails for a jar that replicas would refuse. The jar of a new cluster has no activation in which they could. */
+    /** Fails for a jar that replicas would refuse, or whose API they would hide. The jar of a new cluster has no activation. */
     private static void requireLinkable(Path file, int level) {
-        if (PinnedJar.isPinned(file)) {
-            ServiceFiles.readPinned(file).forbiddenLink(level).ifPresent(reason -> {
-                throw CliException.failed(TerminalText.escapeLine("cannot use " + file + ", because " + reason));
+        if (!PinnedJar.isPinned(file)) {
+            return;
+        }
+        HostedJar jar = ServiceFiles.readPinned(file);
+        jar.forbiddenLink(level).ifPresent(reason -> {
+            throw CliException.failed(TerminalText.escapeLine("cannot use " + file + ", because " + reason));
+        });
+        for (NewApi api : NewApi.hiddenAt(level)) {
+            jar.firstUseOfNewApi(api).ifPresent(use -> {
+                throw CliException.failed(TerminalText.escapeLine("cannot activate the jar, because " + use
+                        + " needs feature level " + api.level()
+                        + ". Upgrade all replicas, and run 'pbft upgrade activate"
+                        + " --service pbft-features=" + api.level()
+                        + "' first. If the cluster has that level, update this"
+                        + " directory with 'pbft config'"));
             });
         }
     }
 
-    /** Returns the warnings that need a confirmation before an activation at this feature level, and prints the rest. */
-    public static List<String> review(Path file, int level, PrintWriter err) {
+    /**
+     * Returns the findings for the review of an activation at this feature level.
+     *
+     * @throws CliException if the jar cannot run at that level
+     */
+    public static ScannedJar review(Path file, int level) {
         requireLinkable(file, level);
         Set<String> risks = new LinkedHashSet<>();
         List<String> all = scan(file, level, risks);
-        print(
-                file,
-                truncate(all.stream().filter(found -> !risks.contains(found)).toList()),
-                err);
-        return truncate(Stream.concat(all.stream().filter(risks::contains), risks.stream())
-                        .distinct()
-                        .toList())
-                .stream()
-                .map(risk -> file.getFileName() + ": " + risk)
-                .toList();
+        return new ScannedJar(
+                inFile(
+                        file,
+                        Stream.concat(all.stream().filter(risks::contains), risks.stream())
+                                .distinct()),
+                inFile(file, all.stream().filter(found -> !risks.contains(found))));
     }
 
-    private static void print(Path file, List<String> warnings, PrintWriter err) {
-        warnings.forEach(
-                warning -> err.println(TerminalText.escapeLine("Note: " + file.getFileName() + ": " + warning)));
+    private static List<String> inFile(Path file, Stream<String> findings) {
+        return truncate(findings.toList()).stream()
+                .map(finding -> file.getFileName() + ": " + finding)
+                .toList();
     }
 
     /** Returns no bytes if the jar has no such entry. */

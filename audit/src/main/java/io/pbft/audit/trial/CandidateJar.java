@@ -15,13 +15,15 @@ import java.nio.file.Path;
 import java.util.Collections;
 import java.util.List;
 import java.util.Optional;
+import java.util.function.BiFunction;
 import java.util.function.Function;
+import java.util.function.UnaryOperator;
 import java.util.stream.Stream;
 
 /**
  * The jar that {@code pbft service try} examines, which is either pinned or has {@code Releases}.
  *
- * @param limits the limits that its activation names
+ * @param limits derives the limits that its activation names from those of the active version
  * @param builds the services in the jar
  * @param locations this jar and the values of {@code --service}
  * @param installed the jars of a replica that has installed this jar
@@ -30,7 +32,7 @@ import java.util.stream.Stream;
 public record CandidateJar(
         Path file,
         Optional<HostedJar> pinned,
-        Optional<WorkLimits> limits,
+        UnaryOperator<Optional<WorkLimits>> limits,
         List<ServiceBuild> builds,
         List<Path> locations,
         ServiceFiles installed,
@@ -38,7 +40,7 @@ public record CandidateJar(
     public static CandidateJar read(
             Path file,
             List<Path> currentJars,
-            Function<HostedJar, Optional<WorkLimits>> limits,
+            BiFunction<HostedJar, Optional<WorkLimits>, Optional<WorkLimits>> limits,
             Function<ClusterConfig, Services> builtIn) {
         ServiceFiles current = ServiceFiles.of(currentJars);
         List<Path> locations =
@@ -50,7 +52,13 @@ public record CandidateJar(
             ServiceBuild build =
                     new ServiceBuild(version.service(), version.digest().toHex(), List.of(version.version()));
             return new CandidateJar(
-                    file, Optional.of(jar), limits.apply(jar), List.of(build), locations, current, builtIn);
+                    file,
+                    Optional.of(jar),
+                    inherited -> limits.apply(jar, inherited),
+                    List.of(build),
+                    locations,
+                    current,
+                    builtIn);
         }
         // A jar with Releases replaces its predecessor on the replicas, so its own copies of the old versions must run.
         List<ServiceBuild> builds = ServiceJar.load(file).builds();
@@ -61,7 +69,7 @@ public record CandidateJar(
         return new CandidateJar(
                 file,
                 Optional.empty(),
-                Optional.empty(),
+                UnaryOperator.identity(),
                 builds,
                 locations,
                 new ServiceFiles(current.store(), current.pinnedFiles(), releases),

@@ -64,6 +64,7 @@ public final class ServiceTrial {
     private int activeRelease;
 
     private int featureLevel = FeatureLevel.NEWEST;
+    private Optional<WorkLimits> chosenLimits = Optional.empty();
 
     /** A sample query's result, of which only the digest is retained. */
     private record Answer(Bytes query, Digest result, Optional<Exception> failure) {}
@@ -158,8 +159,9 @@ public final class ServiceTrial {
             StateMachine machine = jar.newMachine(cluster);
             ActivationTrial trial = new ActivationTrial(cluster, store, machine);
             featureLevel = trial.featureLevel();
+            chosenLimits = jar.limits().apply(trial.limits(build.name()));
             Optional<ActivationTrial.Call> activation = jar.pinned()
-                    .map(pinned -> trial.activate(pinned.version(), jar.limits()))
+                    .map(pinned -> trial.activate(pinned.version(), chosenLimits))
                     .or(() -> activateRelease(trial, machine, store));
             List<Input.Event> events =
                     activation.map(call -> call.result().events()).orElse(List.of());
@@ -287,7 +289,7 @@ public final class ServiceTrial {
                 jar.installed().releasesJars());
         workload.startFrom(directory);
         if (jar.pinned().isPresent()) {
-            workload.activate(jar.pinned().get().version(), jar.limits());
+            workload.activate(jar.pinned().get().version(), chosenLimits);
         } else if (run.activation().isPresent()) {
             workload.activate(build.name(), activeRelease, version);
         }
@@ -326,7 +328,7 @@ public final class ServiceTrial {
         WaitingTimers timers = new WaitingTimers();
         try (StateCopy copy = new StateCopy(directory)) {
             ActivationTrial trial = new ActivationTrial(cluster, copy.store(), jar.newMachine(cluster));
-            trial.activate(jar.pinned().orElseThrow().version(), jar.limits());
+            trial.activate(jar.pinned().orElseThrow().version(), chosenLimits);
             timers.fire(build.name(), trial, copy.store().state(), copy::afterBatch);
         }
         timers.counts.values().forEach(this::reportHandler);
@@ -342,7 +344,7 @@ public final class ServiceTrial {
         phases.start("building indexes and converting rows");
         try (StateCopy copy = new StateCopy(directory)) {
             ActivationTrial trial = new ActivationTrial(cluster, copy.store(), jar.newMachine(cluster));
-            Usage migration = trial.activate(jar.pinned().orElseThrow().version(), jar.limits())
+            Usage migration = trial.activate(jar.pinned().orElseThrow().version(), chosenLimits)
                     .usage();
             List<IndexChange> indexes = IndexChange.read(
                     copy.store().state(),

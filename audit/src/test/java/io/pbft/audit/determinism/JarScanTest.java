@@ -2,11 +2,10 @@ package io.pbft.audit.determinism;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.pbft.client.admin.internal.review.ScannedJar;
 import io.pbft.replica.service.ServiceProvider;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
-import java.io.PrintWriter;
-import java.io.StringWriter;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -185,19 +184,16 @@ class JarScanTest {
 
     /** Returns the notes for an activation at this level, and checks that none of them stops a command with --strict. */
     private List<String> notes(Path classes, int level) throws IOException {
-        StringWriter err = new StringWriter();
-        assertThat(JarScan.review(jar(classes, "app.Main", true, code -> code), level, new PrintWriter(err)))
-                .isEmpty();
-        return err.toString()
-                .lines()
-                .map(line -> line.replaceFirst("Note: \\S+ ", ""))
+        ScannedJar found = JarScan.review(jar(classes, "app.Main", true, code -> code), level);
+        assertThat(found.risks()).isEmpty();
+        return found.notes().stream()
+                .map(line -> line.replaceFirst("\\S+ ", ""))
                 .filter(line -> !line.contains("batch budget"))
                 .toList();
     }
 
     private List<String> risks(Path classes, int level) throws IOException {
-        return JarScan.review(jar(classes, "app.Main", true, code -> code), level, new PrintWriter(new StringWriter()))
-                .stream()
+        return JarScan.review(jar(classes, "app.Main", true, code -> code), level).risks().stream()
                 .map(risk -> risk.replaceFirst("\\S+ ", ""))
                 .toList();
     }
@@ -430,10 +426,7 @@ class JarScanTest {
             return writer.toByteArray();
         });
 
-        assertThat(JarScan.review(jar, 6, new PrintWriter(new StringWriter())))
-                .singleElement()
-                .asString()
-                .contains("reads the clock");
+        assertThat(JarScan.review(jar, 6).risks()).singleElement().asString().contains("reads the clock");
     }
 
     @Test

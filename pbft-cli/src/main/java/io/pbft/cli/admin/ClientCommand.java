@@ -144,9 +144,6 @@ public final class ClientCommand extends CommandGroup {
             }
             try (AdminSession session = options.connect()) {
                 ClientChanges changes = new ClientChanges(session);
-                if (quotaBytes > 0) {
-                    proposal.risks().confirm(QuotaRisks.of(session, QuotaRisks.NEW_CLIENT, rights));
-                }
                 if (options.dryRun()) {
                     if (!rights.operations().isEmpty()) {
                         changes.requireOperationLimits();

@@ -53,11 +53,6 @@ final class ClientQuotaCommand implements Callable<Integer> {
         PrintWriter out = spec.commandLine().getOut();
         try (AdminSession session = options.connect()) {
             SettingsChanges settings = new SettingsChanges(session);
-            if (bytes > 0) {
-                session.readRegistry()
-                        .find(id)
-                        .ifPresent(client -> proposal.risks().confirm(QuotaRisks.of(session, id, client.rights())));
-            }
             settings.setQuota(id, bytes, options.dryRun());
             ClientQuota quota = settings.quotas().stream()
                     .filter(each -> each.client() == id)

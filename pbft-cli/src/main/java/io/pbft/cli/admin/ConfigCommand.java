@@ -1,15 +1,12 @@
 package io.pbft.cli.admin;
 
-import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.node.ArrayNode;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import io.pbft.cli.governance.AwaitedProposal;
-import io.pbft.cli.governance.CancellationReview;
 import io.pbft.cli.governance.CharterReport;
 import io.pbft.cli.governance.GrantReport;
 import io.pbft.cli.governance.OrganizationDirectory;
-import io.pbft.cli.governance.ReservationReview;
-import io.pbft.cli.service.JarRisks;
+import io.pbft.cli.governance.SavedConfig;
 import io.pbft.cli.service.ServiceListing;
 import io.pbft.client.admin.internal.GrantQueries;
 import io.pbft.client.admin.internal.JarManager;
@@ -17,6 +14,7 @@ import io.pbft.client.admin.internal.PendingPlan;
 import io.pbft.client.admin.internal.RegistrySnapshot;
 import io.pbft.client.admin.internal.ReservationQueries;
 import io.pbft.client.admin.internal.SettingsChanges;
+import io.pbft.client.admin.internal.review.ClusterSnapshot;
 import io.pbft.crypto.Bytes;
 import io.pbft.crypto.Digest;
 import io.pbft.crypto.Ed25519;
@@ -41,8 +39,6 @@ import io.pbft.support.Exit;
 import io.pbft.support.text.Json;
 import io.pbft.support.text.Phrases;
 import java.io.PrintWriter;
-import java.time.Instant;
-import java.time.temporal.ChronoUnit;
 import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.Callable;
@@ -125,7 +121,12 @@ public final class ConfigCommand implements Callable<Integer> {
                 reserved.ifPresent(current ->
                         document.set("identities", CharterReport.toJson(active.charter(), current.identities())));
             }
-            JsonNode saved = showsCharter ? saveForReviews(document, active, reports, reserved, pending) : document;
+            SavedConfig saved = SavedConfig.of(document, active, reports, reserved);
+            if (showsCharter) {
+                new OrganizationDirectory(options.clusterDirectory()).saveLastConfig(saved);
+                pending.flatMap(PendingPlan::proposal)
+                        .ifPresent(new AwaitedProposal(options.clusterDirectory())::observe);
+            }
             if (options.json()) {
                 Json.print(out, document);
             } else {
@@ -154,20 +155,6 @@ public final class ConfigCommand implements Callable<Integer> {
                         ? Phrases.pluralize(active.charter().threshold(), "approval") + " of organizations"
                         : Phrases.pluralize(snapshot.requiredSignatures(), "signature")
                                 + (active.charter().exists() ? "" : " of administrators"));
-    }
-
-    private JsonNode saveForReviews(
-            ObjectNode document,
-            ClusterConfig active,
-            List<ServiceReport> reports,
-            Optional<Reservations> reserved,
-            Optional<PendingPlan> pending) {
-        ObjectNode saved = JarRisks.save(reports, active.quorum(), document.deepCopy())
-                .put("savedAt", Instant.now().truncatedTo(ChronoUnit.SECONDS).toString());
-        reserved.ifPresent(current -> ReservationReview.save(current, active.charter(), saved));
-        new OrganizationDirectory(options.clusterDirectory()).saveLastConfig(saved);
-        pending.flatMap(PendingPlan::proposal).ifPresent(new AwaitedProposal(options.clusterDirectory())::observe);
-        return saved;
     }
 
     private RegistrySnapshot readSnapshot(AdminSession session) {
@@ -288,13 +275,13 @@ public final class ConfigCommand implements Callable<Integer> {
                         && !pending.isApprovedBy(now.administratorKeys(), now.requiredSignatures()));
         pending.proposal()
                 .ifPresent(proposal -> node.put("proposal", proposal.digest().toHex())
-                        .put("summary", CancellationReview.summary(proposal)));
+                        .put("summary", ClusterSnapshot.Waiting.of(proposal).summary()));
         ArrayNode leaving = node.putArray("leaving");
         pending.leavingReplicas().forEach(replica -> leaving.add(replica.id()));
         return node;
     }
 
-    private static void print(PendingPlan pending, RegistrySnapshot now, JsonNode saved, PrintWriter out) {
+    private static void print(PendingPlan pending, RegistrySnapshot now, SavedConfig saved, PrintWriter out) {
         if (pending.plan().proposal().isPresent()) {
             CharterReport.printWaiting(pending.plan().proposal().get().proposal(), pending.activeConfig(), saved, out);
             return;

@@ -2,12 +2,12 @@ package io.pbft.cli.admin;
 
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import io.pbft.cli.governance.AwaitedProposal;
-import io.pbft.cli.governance.CancellationReview;
 import io.pbft.cli.governance.ProposalStatusCommand;
 import io.pbft.client.admin.ProposalStatus;
 import io.pbft.client.admin.internal.PendingPlan;
 import io.pbft.client.admin.internal.ProposalStatusQuery;
 import io.pbft.client.admin.internal.Reconfiguration;
+import io.pbft.client.admin.internal.review.ClusterSnapshot;
 import io.pbft.protocol.ClusterConfig;
 import io.pbft.protocol.governance.Proposal;
 import io.pbft.support.CliException;
@@ -97,7 +97,7 @@ final class MemberWaitCommand implements Callable<Integer> {
         if (!options.dryRun() && stored.find().equals(Optional.of(proposal))) {
             stored.set(Optional.empty());
         }
-        String outcome = "the proposal " + CancellationReview.summary(proposal) + " is "
+        String outcome = "the proposal " + ClusterSnapshot.Waiting.of(proposal).summary() + " is "
                 + ProposalStatusCommand.describe(status);
         if (status == ProposalStatus.EXPIRED_OR_EXECUTED && file == null) {
             spec.commandLine().getErr().println("Note: " + outcome);

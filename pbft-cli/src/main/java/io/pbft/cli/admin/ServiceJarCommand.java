@@ -1,21 +1,14 @@
 package io.pbft.cli.admin;
 
-import io.pbft.audit.determinism.JarScan;
+import io.pbft.cli.governance.ChangeReview;
 import io.pbft.cli.governance.ProposeOptions;
-import io.pbft.cli.service.JarRisks;
 import io.pbft.cli.service.ServiceListing;
 import io.pbft.cli.service.WorkLimitOptions;
-import io.pbft.client.admin.AdminClient;
 import io.pbft.client.admin.internal.JarManager;
-import io.pbft.protocol.Quorum;
 import io.pbft.protocol.governance.Action;
-import io.pbft.protocol.membership.Feature;
 import io.pbft.protocol.membership.JarRules;
 import io.pbft.protocol.membership.ServiceReport;
-import io.pbft.protocol.service.JarVersion;
-import io.pbft.protocol.service.WorkLimits;
 import io.pbft.replica.host.HostedJar;
-import io.pbft.replica.host.legacy.NewApi;
 import io.pbft.support.CliException;
 import io.pbft.support.Exit;
 import io.pbft.support.jar.ServiceFiles;
@@ -44,16 +37,15 @@ abstract class ServiceJarCommand implements Callable<Integer> {
     @Mixin
     ProposeOptions proposal;
 
-    int run(Function<AdminClient, Action> proposed, Function<JarManager, Action.ChangeJar> direct) {
+    int run(Function<JarManager, Action.ChangeJar> builder, List<Path> jars) {
         if (proposal.isRequested()) {
-            return proposal.write(admin -> List.of(proposed.apply(admin)));
+            return proposal.write(admin -> List.of(builder.apply(new JarManager(admin.connection()))), jars);
         }
         ServiceReport.Entry result;
         try (AdminSession session = options.connect()) {
             JarManager changes = new JarManager(session);
-            Action.ChangeJar change = direct.apply(changes);
-            Quorum quorum = session.activeConfig(session.eraStatus()).quorum();
-            proposal.risks().confirm(JarRisks.of(change, JarRisks.save(changes.reports(), quorum, Json.object())));
+            Action.ChangeJar change = builder.apply(changes);
+            ChangeReview.confirm(session, List.of(change), jars, proposal.risks());
             changes.apply(change, options.dryRun());
             result = ServiceReport.Entry.of(change.next());
         }
@@ -102,80 +94,25 @@ abstract class ServiceJarCommand implements Callable<Integer> {
         @Option(
                 names = "--min-steps",
                 paramLabel = "N",
-                description = "Charge each call at least N of a batch's 8388608 steps (default: 0). This shortens"
+                description = "Charge each call at least N of a batch's 8388608 steps (default: the active"
+                        + " version's price, or 0). This shortens"
                         + " the delay that an expensive client causes, but lowers the throughput."
                         + " Needs feature level 6.")
-        private int minSteps;
-
-        private Action.ChangeJar withOptions(HostedJar jar, int level, Action.ChangeJar plain) {
-            Action.ChangeJar priced = minSteps > 0 ? plain.withMinSteps(minSteps) : plain;
-            Action.ChangeJar change = unconfirmed ? priced.withoutConfirmation() : priced;
-            return requireApi(jar, level, JarManager.requireSupported(change, level));
-        }
-
-        private static Action.ChangeJar requireApi(HostedJar jar, int level, Action.ChangeJar change) {
-            for (NewApi api : NewApi.hiddenAt(level)) {
-                jar.firstUseOfNewApi(api).ifPresent(use -> {
-                    throw CliException.failed("cannot activate the jar, because " + use + " needs feature level "
-                            + api.level() + ". Upgrade all replicas, and run 'pbft upgrade activate --service"
-                            + " pbft-features=" + api.level() + "' first");
-                });
-            }
-            return change;
-        }
-
-        @Override
-        int run(Function<AdminClient, Action> proposed, Function<JarManager, Action.ChangeJar> direct) {
-            return super.run(
-                    admin -> scan(admin.featureLevel(), proposed.apply(admin)),
-                    changes -> scan(changes.featureLevel(), direct.apply(changes)));
-        }
-
-        private <A extends Action> A scan(int level, A change) {
-            proposal.risks()
-                    .confirm(JarScan.review(file, level, spec.commandLine().getErr()));
-            return change;
-        }
+        private Optional<Integer> minSteps = Optional.empty();
 
         @Override
         public Integer call() {
-            if (minSteps < 0 || minSteps > JarRules.MIN_STEPS_MAX) {
-                throw CliException.usage("--min-steps must be 0 to " + JarRules.MIN_STEPS_MAX + ", found " + minSteps);
-            }
-            HostedJar pinned = ServiceFiles.readPinned(file);
-            JarVersion jar = pinned.version();
-            Optional<WorkLimits> limits = limitOptions.forJar(pinned);
-            if (unconfirmed || minSteps > 0) {
-                WorkLimits named = limits.orElse(WorkLimits.DEFAULT);
-                return run(
-                        admin -> withOptions(
-                                pinned,
-                                admin.featureLevel(),
-                                admin.jarActivation(jar).withLimits(named)),
-                        changes -> withOptions(
-                                pinned,
-                                changes.featureLevel(),
-                                changes.activation(jar).withLimits(named)));
-            }
-            if (limits.isPresent()) {
-                return run(
-                        admin -> requireApi(pinned, admin.featureLevel(), admin.jarActivation(jar, limits.get())),
-                        changes -> requireApi(pinned, changes.featureLevel(), changes.activation(jar, limits.get())));
-            }
-            return run(
-                    admin -> warnOfOldRules(admin.featureLevel(), admin.jarActivation(jar)),
-                    changes -> warnOfOldRules(changes.featureLevel(), changes.activation(jar)));
+            minSteps.ifPresent(price -> CliException.checkRange("--min-steps", price, 0, JarRules.MIN_STEPS_MAX));
+            HostedJar jar = ServiceFiles.readPinned(file);
+            return run(jars -> withOptions(limitOptions.applyTo(jars.activation(jar.version()), jar)), List.of(file));
         }
 
-        private Action.ChangeJar warnOfOldRules(int level, Action.ChangeJar change) {
-            int needed = Feature.WORK_LIMITS.level();
-            if (level < needed) {
-                String risk = "below feature level " + needed + ", this version gets no work limits, and"
-                        + " replicas ignore its Multi-Release attribute and any @Nullable that it does not bundle."
-                        + " See 'pbft upgrade activate'.";
-                proposal.risks().confirm(List.of(risk));
-            }
-            return change;
+        private Action.ChangeJar withOptions(Action.ChangeJar inherited) {
+            int price = minSteps.orElse(inherited.minSteps());
+            Action.ChangeJar change = price > 0
+                    ? inherited.withMinSteps(price)
+                    : new Action.ChangeJar(inherited.next(), inherited.replaced(), inherited.limits());
+            return unconfirmed ? change.withoutConfirmation() : change;
         }
     }
 
@@ -192,7 +129,7 @@ abstract class ServiceJarCommand implements Callable<Integer> {
 
         @Override
         public Integer call() {
-            return run(admin -> admin.retirement(name), changes -> changes.retirement(name));
+            return run(jars -> jars.retirement(name), List.of());
         }
     }
 }

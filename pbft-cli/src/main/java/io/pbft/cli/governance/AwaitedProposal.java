@@ -2,6 +2,8 @@ package io.pbft.cli.governance;
 
 import io.pbft.checkpoint.StorageFailure;
 import io.pbft.cli.cluster.ClusterDirectory;
+import io.pbft.client.admin.AdminClient;
+import io.pbft.protocol.governance.Action;
 import io.pbft.protocol.governance.Proposal;
 import io.pbft.replica.server.files.DurableFile;
 import java.io.IOException;
@@ -52,5 +54,14 @@ public record AwaitedProposal(ClusterDirectory directory) {
         } catch (IOException | StorageFailure e) {
             LOG.warn("Cannot update {}, so pass the proposal to 'pbft member wait': {}", file(), e.getMessage());
         }
+    }
+
+    /** Returns the accepted proposal that the submission of {@code proposal} would cancel now. */
+    static Optional<Proposal> cancelledBy(AdminClient admin, Proposal proposal) {
+        return proposal.kind() != Action.Kind.ERA
+                ? Optional.empty()
+                : admin.waitingProposal()
+                        .filter(waiting ->
+                                !waiting.equals(proposal) && waiting.charterId().equals(proposal.charterId()));
     }
 }

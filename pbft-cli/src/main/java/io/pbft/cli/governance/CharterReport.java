@@ -9,6 +9,7 @@ import io.pbft.protocol.governance.Proposal;
 import io.pbft.protocol.membership.EraConfig;
 import io.pbft.support.text.Json;
 import java.io.PrintWriter;
+import java.util.List;
 import java.util.Optional;
 
 /** Prints a charter, and a proposal that waits for new replicas, for {@code pbft config}. */
@@ -37,8 +38,9 @@ public final class CharterReport {
         text.print(out);
     }
 
-    public static void printWaiting(Proposal proposal, ClusterConfig active, JsonNode saved, PrintWriter out) {
+    public static void printWaiting(Proposal proposal, ClusterConfig active, SavedConfig saved, PrintWriter out) {
         out.println("This approved proposal has not taken effect yet:");
-        ProposalReview.of(proposal, active, saved).print(out);
+        ProposalReview.of(proposal, saved.snapshot(active), saved.basis(), List.of())
+                .print(out);
     }
 }

@@ -1,6 +1,5 @@
 package io.pbft.cli.governance;
 
-import io.pbft.audit.determinism.JarScan;
 import io.pbft.cli.backup.JournalOptions;
 import io.pbft.cli.backup.SuccessorState;
 import io.pbft.cli.cluster.ClusterDirOption;
@@ -22,7 +21,6 @@ import io.pbft.protocol.governance.Descriptor;
 import io.pbft.protocol.governance.Genesis;
 import io.pbft.protocol.governance.Organization;
 import io.pbft.protocol.membership.Change.Approval;
-import io.pbft.protocol.membership.FeatureLevel;
 import io.pbft.protocol.membership.ParameterValues;
 import io.pbft.support.CliException;
 import io.pbft.support.Exit;
@@ -153,17 +151,13 @@ public final class GenesisCommand extends CommandGroup {
                     genesis = Genesis.succeed(genesis, parameters(inherited), state.predecessor());
                     review = successor.review(genesis, state);
                 } else {
-                    review = Signable.describe(genesis);
+                    review = Signable.describe(
+                            genesis, jars.stream().map(Path::of).toList());
                 }
             } catch (IllegalArgumentException e) {
                 throw CliException.usage("cannot build the genesis: " + e.getMessage(), e);
             }
-            review.print(spec.commandLine().getErr());
-            risks.confirmReviewed(review.risks());
-            for (String jar : jars) {
-                risks.confirm(JarScan.review(
-                        Path.of(jar), FeatureLevel.NEWEST, spec.commandLine().getErr()));
-            }
+            review.confirm(risks, spec.commandLine().getErr());
             new TextBlock(
                             TextBlock.Kind.GENESIS,
                             Bytes.utf8(Json.parse(genesis.toJson()).toString()))
@@ -184,7 +178,7 @@ public final class GenesisCommand extends CommandGroup {
         Signable read() {
             return successor.isPresent()
                     ? super.read()
-                    : Signable.of(Documents.genesis(file, TextBlock.read(file, TextBlock.Kind.GENESIS)), own());
+                    : Signable.of(Documents.genesis(file, TextBlock.read(file, TextBlock.Kind.GENESIS)), own(), jars);
         }
     }
 

@@ -151,7 +151,7 @@ public final class GrantOptions {
         if (options.isSet("--dry-run")) {
             return Optional.empty();
         }
-        Signable signable = Signable.of(proposal, admin.config(), options.own());
+        Signable signable = ChangeReview.signable(admin.connection(), options.own(), proposal);
         return Optional.of(new Proposal.Approved(
                 proposal,
                 List.of(approvalKey.approve(

@@ -5,6 +5,7 @@ import io.pbft.cli.cluster.ClusterDirectory;
 import io.pbft.cli.support.RiskOptions;
 import io.pbft.client.ClientConfig;
 import io.pbft.client.admin.AdminClient;
+import io.pbft.client.admin.internal.review.Review;
 import io.pbft.crypto.KeyFiles;
 import io.pbft.protocol.ClusterConfig;
 import io.pbft.protocol.governance.Charter;
@@ -138,12 +139,7 @@ final class OrgAdoptCommand implements Callable<Integer> {
         text.line("Charter " + charter.id().toHex());
         text.organizations(adopted, Optional.empty());
         text.outcome(adopted);
-        StallRisks.added(StallRisks.of(EraConfig.of(cluster)), StallRisks.of(adopted))
-                .forEach(text::risk);
-        text.note("The administrators' keys stop working. Every later change needs a proposal.");
-        text.note("The existing clients belong to no organization, so an expulsion does not revoke them.");
-        text.note("Anyone who has had a copy of a replica's key or recovery key still controls that"
-                + " replica. Rotate such keys.");
+        text.add(Review.ofAdoption(cluster, adopted));
         return text;
     }
 }

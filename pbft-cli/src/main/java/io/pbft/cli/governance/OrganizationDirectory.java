@@ -1,9 +1,7 @@
 package io.pbft.cli.governance;
 
-import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.ObjectMapper;
 import com.fasterxml.jackson.databind.node.MissingNode;
-import com.fasterxml.jackson.databind.node.ObjectNode;
 import io.pbft.checkpoint.StorageFailure;
 import io.pbft.cli.cluster.ClusterDirectory;
 import io.pbft.cli.cluster.PublicPack;
@@ -146,20 +144,20 @@ public record OrganizationDirectory(ClusterDirectory directory) {
     }
 
     /** Stores the output of {@code pbft config --json}. A failure is only logged, so that the directory may be read-only. */
-    public void saveLastConfig(ObjectNode document) {
+    public void saveLastConfig(SavedConfig saved) {
         try {
-            DurableFile.write(lastConfigFile(), document.toString().getBytes(StandardCharsets.UTF_8));
+            DurableFile.write(lastConfigFile(), saved.json().toString().getBytes(StandardCharsets.UTF_8));
         } catch (StorageFailure e) {
             LOG.warn("Reviews of proposals will show outdated clients and settings: {}", e.getMessage());
         }
     }
 
-    JsonNode lastConfig() {
+    SavedConfig lastConfig() {
         try {
-            return new ObjectMapper().readTree(Files.readAllBytes(lastConfigFile()));
+            return new SavedConfig(new ObjectMapper().readTree(Files.readAllBytes(lastConfigFile())));
         } catch (IOException e) {
             LOG.debug("Reviews will show some present values as unknown", e);
-            return MissingNode.getInstance();
+            return new SavedConfig(MissingNode.getInstance());
         }
     }
 

@@ -53,6 +53,12 @@ public final class ProposalCommand extends CommandGroup {
         @Parameters(index = "0", paramLabel = "FILE", description = "The proposal, repair, genesis or descriptor.")
         Path file;
 
+        @Option(
+                names = "--jar",
+                paramLabel = "JAR",
+                description = "Check that FILE names this jar, and report risky code without running it.")
+        List<Path> jars = List.of();
+
         @Mixin
         SuccessorOptions successor;
 
@@ -65,12 +71,14 @@ public final class ProposalCommand extends CommandGroup {
         }
 
         Signable read() {
-            if (RepairReview.isRepair(file)) {
-                return RepairReview.signable(file, dir.clusterDirectory(), isReviewedElsewhere());
+            boolean isRepair = RepairReview.isRepair(file);
+            if (!isRepair && !successor.isPresent()) {
+                return Signable.decode(file, TextBlock.read(file), own(), jars);
             }
-            return successor.isPresent()
-                    ? successor.read(file, own())
-                    : Signable.decode(file, TextBlock.read(file), own());
+            ChangeReview.requireNoJar(jars);
+            return isRepair
+                    ? RepairReview.signable(file, dir.clusterDirectory(), isReviewedElsewhere())
+                    : successor.read(file, own());
         }
     }
 
@@ -121,12 +129,6 @@ public final class ProposalCommand extends CommandGroup {
         private @Nullable List<Path> approvalFiles;
 
         @Option(
-                names = "--jar",
-                paramLabel = "JAR",
-                description = "Check that FILE names this jar, and report risky code without running it.")
-        private List<Path> jars = List.of();
-
-        @Option(
                 names = "--trial",
                 paramLabel = "REPORT",
                 description = "List the indexes and faults from your own run of 'pbft service try --json'.")
@@ -141,16 +143,15 @@ public final class ProposalCommand extends CommandGroup {
                 if (blocks.get(0).kind() == TextBlock.Kind.APPROVAL) {
                     ApprovalReview.printUnverified(file, blocks, own(), out);
                 } else {
-                    Signable.decode(file, TextBlock.only(file, blocks), own())
+                    Signable.decode(file, TextBlock.only(file, blocks), own(), jars)
                             .review()
-                            .scanJars(jars)
                             .addTrial(trial)
                             .print(out);
                 }
                 return Exit.OK;
             }
             Signable signable = read();
-            signable.review().scanJars(jars).addTrial(trial).print(out);
+            signable.review().addTrial(trial).print(out);
             if (approvalFiles != null) {
                 ApprovalReview.printVerified(approvalFiles, file, signable, out);
             }
@@ -273,16 +274,13 @@ public final class ProposalCommand extends CommandGroup {
             OrganizationDirectory own = new OrganizationDirectory(dir.clusterDirectory());
             try (AdminClient admin = own.connect()) {
                 ClusterConfig cluster = admin.activeEra();
-                OnlineReview online = new OnlineReview(admin, cluster, own);
-                risks.confirm(online.submissionRisks(proposal));
-                PrintWriter err = spec.commandLine().getErr();
-                online.confirmLedgerGaps(proposal, risks);
+                ChangeReview.confirmSubmission(admin.connection(), proposal, risks);
                 if (proposal.kind() == Action.Kind.ERA) {
-                    MarginWarning.print(cluster, own.probe(cluster), err);
+                    MarginWarning.print(
+                            cluster, own.probe(cluster), spec.commandLine().getErr());
                 }
-                Optional<Proposal> cancelled = CancellationReview.cancelledBy(admin, proposal);
-                cancelled.ifPresent(waiting -> CancellationReview.confirm(waiting, proposal, cluster, risks, err));
-                // The checks above include those of the client.
+                Optional<Proposal> cancelled = AwaitedProposal.cancelledBy(admin, proposal);
+                // The client would repeat the same review.
                 ProposalResult result = admin.acceptingRisks().submit(proposal, approvals);
                 if (proposal.kind() == Action.Kind.ERA) {
                     new AwaitedProposal(dir.clusterDirectory())

@@ -1,68 +1,66 @@
 package io.pbft.cli.governance;
 
-import com.fasterxml.jackson.databind.JsonNode;
-import io.pbft.cli.service.JarRisks;
-import io.pbft.cli.service.WorkLimitOptions;
+import io.pbft.client.admin.internal.review.AsciiText;
+import io.pbft.client.admin.internal.review.ClusterSnapshot;
+import io.pbft.client.admin.internal.review.Review;
 import io.pbft.crypto.Bytes;
 import io.pbft.crypto.Digest;
 import io.pbft.crypto.PublicKey;
 import io.pbft.protocol.BuiltInService;
 import io.pbft.protocol.ClusterConfig;
 import io.pbft.protocol.ClusterConfig.ReplicaInfo;
+import io.pbft.protocol.ClusterSettings;
 import io.pbft.protocol.ProtocolParameters;
-import io.pbft.protocol.Quorum;
 import io.pbft.protocol.Rights;
 import io.pbft.protocol.governance.Action;
-import io.pbft.protocol.governance.ActionType;
 import io.pbft.protocol.governance.ClientRecord;
 import io.pbft.protocol.governance.Organization;
 import io.pbft.protocol.governance.Proposal;
 import io.pbft.protocol.membership.EraConfig;
-import io.pbft.protocol.membership.FeatureLevel;
-import io.pbft.protocol.membership.OutcomeConfirmation;
 import io.pbft.protocol.membership.ParameterValues;
 import io.pbft.protocol.membership.RecoveryPolicy;
-import io.pbft.protocol.service.WorkLimits;
 import io.pbft.protocol.wire.Addresses;
-import io.pbft.replica.host.limits.WorkBudget;
 import io.pbft.support.text.Phrases;
+import java.nio.file.Path;
 import java.time.Instant;
 import java.time.temporal.ChronoUnit;
-import java.util.ArrayList;
 import java.util.List;
 import java.util.Locale;
 import java.util.Optional;
+import java.util.Set;
 import java.util.function.Function;
-import java.util.stream.StreamSupport;
 
 /**
- * Describes a proposal from its signed bytes. The reviewer's own directory supplies only the present values. Every action
- * is listed even if it appears to change nothing, because that directory may be out of date.
+ * Describes a proposal from its signed bytes. The snapshot supplies only the present values. Every action is listed even if it
+ * appears to change nothing, because the snapshot may be out of date.
  */
 final class ProposalReview {
     private static final String NONE = "none";
     private static final String UNKNOWN = "unknown here; 'pbft config' updates this directory";
+    private static final String UNKNOWN_IDENTITY = "unknown here; 'pbft config' reads it from feature level 4 on";
 
+    private final ClusterSnapshot snapshot;
     private final ClusterConfig cluster;
-    private final JsonNode lastConfig;
     private final boolean usesGrant;
     private final ReviewText text = new ReviewText();
 
-    private ProposalReview(ClusterConfig cluster, JsonNode lastConfig, boolean usesGrant) {
+    private ProposalReview(ClusterSnapshot snapshot, boolean usesGrant) {
+        this.snapshot = snapshot;
+        this.cluster = snapshot.cluster();
         this.usesGrant = usesGrant;
-        this.cluster = cluster;
-        this.lastConfig = lastConfig;
     }
 
     /**
-     * @param lastConfig the last output of {@code pbft config --json}, or a missing node
-     * @throws IllegalArgumentException if the proposal cannot be applied to {@code cluster}
+     * Returns the description together with the {@link Review}.
+     *
+     * @param basis the origin of the snapshot
+     * @param jars the reviewer's copies of the jars that the proposal names
+     * @throws IllegalArgumentException if the proposal cannot be applied to the snapshot's era
      */
-    static ReviewText of(Proposal proposal, ClusterConfig cluster, JsonNode lastConfig) {
-        EraConfig before = EraConfig.of(cluster);
+    static ReviewText of(Proposal proposal, ClusterSnapshot snapshot, String basis, List<Path> jars) {
+        EraConfig before = EraConfig.of(snapshot.cluster());
         EraConfig after = proposal.kind() == Action.Kind.ERA ? before.preview(proposal) : before;
-        ProposalReview review =
-                new ProposalReview(cluster, lastConfig, proposal.grantUse().isPresent());
+        ProposalReview review = new ProposalReview(snapshot, proposal.grantUse().isPresent());
         ReviewText text = review.text;
         text.title("Proposal", proposal.digest());
         text.cluster(proposal.clusterId());
@@ -74,40 +72,18 @@ final class ProposalReview {
                         .map(use -> "the approval of " + use.organization())
                         .orElse(Phrases.pluralize(before.charter().threshold(), "approval") + " from "
                                 + ReviewText.names(before.charter())));
-        text.value("based on", basis(lastConfig));
+        text.value("based on", basis);
         text.value("stale after", "any change of the charter, replicas or parameters by a different proposal");
         proposal.actions().stream()
                 .flatMap(action -> conflictingChange(action).stream())
                 .distinct()
                 .forEach(change -> text.value("", "or " + change));
         proposal.actions().forEach(review::describe);
-        proposal.actions().forEach(new AccessReview(cluster, lastConfig, review.usesGrant, text)::describe);
-        if (proposal.kind() != Action.Kind.ERA) {
-            return text;
+        if (proposal.kind() == Action.Kind.ERA) {
+            review.describeResult(after);
         }
-        text.outcome(after);
-        StallRisks.added(StallRisks.of(before), StallRisks.of(after)).forEach(text::risk);
-        CancellationReview.describe(proposal, cluster, lastConfig, text);
-        if (new Quorum(after.replicas().size()).faulty() < cluster.quorum().faulty()) {
-            text.note("The cluster will tolerate fewer faulty replicas than it does now.");
-        }
-        if (after.parameters().hasLedger() && !before.parameters().hasLedger()) {
-            text.note("The ledger cannot be disabled again, and grows on every replica until it is pruned.");
-        }
-        if (before.recovery().isEnabled() || after.recovery().isEnabled()) {
-            review.describeRecovery(after);
-        }
+        text.add(Review.of(proposal, snapshot, ChangeReview.scan(jars, proposal.actions(), snapshot)));
         return text;
-    }
-
-    private static String basis(JsonNode lastConfig) {
-        if (lastConfig.has("queried")) {
-            return "the present clients and grants";
-        }
-        return lastConfig.has("registered")
-                ? "the 'pbft config' of " + lastConfig.path("savedAt").asText("an unknown time")
-                        + ", which may be outdated"
-                : "cluster.json only. Run 'pbft config' to check against clients and waiting proposals";
     }
 
     /** Names the change that invalidates an action even though the charter stays the same. */
@@ -134,79 +110,72 @@ final class ProposalReview {
     }
 
     private void describe(Action action) {
-        switch (action.kind()) {
-            case ERA -> describeEraAction(action);
-            case CLIENT -> describeClientAction(action);
-            case SERVICE -> describeServiceAction(action);
-        }
-    }
-
-    private void describeEraAction(Action action) {
-        switch ((ActionType.Era) action.type()) {
-            case ADMIT -> describeAdmission((Action.Admit) action);
-            case EXPEL -> describeExpulsion((Action.Expel) action);
-            case SET_THRESHOLD ->
-                text.change(
-                        "Set the threshold", cluster.charter().threshold(), ((Action.SetThreshold) action).threshold());
-            case SET_KEYS -> describeKeys((Action.SetKeys) action);
-            case ADD_REPLICA -> {
-                Action.AddReplica add = (Action.AddReplica) action;
+        switch (action) {
+            case Action.Admit admit -> describeAdmission(admit);
+            case Action.Expel expel -> describeExpulsion(expel);
+            case Action.SetThreshold set ->
+                text.change("Set the threshold", cluster.charter().threshold(), set.threshold());
+            case Action.SetKeys set -> describeKeys(set);
+            case Action.AddReplica add -> {
                 text.line("Add replica " + add.replica().id() + " of " + add.owner()
                         + ". The proposal takes effect once it has the state");
                 text.value("address", add.replica().address());
-                text.value("key", newKey(add.replica().publicKey()));
+                text.value("key", add.replica().publicKey());
             }
-            case REMOVE_REPLICA -> {
-                Action.RemoveReplica remove = (Action.RemoveReplica) action;
-                text.change("Remove " + replicaName(remove.id()), replica(remove.id(), ReviewText::describe), NONE);
-            }
-            case MOVE_REPLICA -> {
-                Action.MoveReplica move = (Action.MoveReplica) action;
-                text.change(
-                        "Move " + replicaName(move.id()),
-                        replica(move.id(), ReplicaInfo::address),
-                        Addresses.format(move.host(), move.port()));
-            }
-            case SET_REPLICA_KEY -> {
-                Action.SetReplicaKey set = (Action.SetReplicaKey) action;
-                text.change(
-                        "Set the key of " + replicaName(set.id()),
-                        replica(set.id(), ReplicaInfo::publicKey),
-                        newKey(set.key()));
-            }
-            case SET_PARAMETER -> describeParameter((Action.SetParameter) action);
-            case SET_RECOVERY -> {
-                Action.SetRecovery set = (Action.SetRecovery) action;
-                RecoveryPolicy before = cluster.era().recovery();
+            case Action.RemoveReplica(int id) ->
+                text.change("Remove " + replicaName(id), replica(id, ReviewText::describe), NONE);
+            case Action.MoveReplica(int id, String host, int port) ->
+                text.change("Move " + replicaName(id), replica(id, ReplicaInfo::address), Addresses.format(host, port));
+            case Action.SetReplicaKey(int id, PublicKey key) ->
+                text.change("Set the key of " + replicaName(id), replica(id, ReplicaInfo::publicKey), key);
+            case Action.SetParameter set -> describeParameter(set);
+            case Action.SetRecovery set ->
                 text.change(
                         "Set the schedule of proactive recovery",
-                        schedule(before.periodSeconds(), before.keyLifetimeSeconds()),
+                        schedule(cluster.era().recovery()),
                         schedule(set.periodSeconds(), set.keyLifetimeSeconds()));
+            case Action.SetRecoveryAgent(int id, PublicKey key) ->
+                text.change("Set the recovery key of " + replicaName(id), recoveryKey(id), key);
+            case Action.RemoveRecoveryAgent(int id) ->
+                text.change("Remove the recovery key of " + replicaName(id), recoveryKey(id), NONE);
+            case Action.AddClient add -> {
+                describeClient("Add a client", add.client());
+                if (!usesGrant) {
+                    text.value("quota", size(add.quotaBytes()));
+                }
             }
-            case SET_RECOVERY_AGENT -> {
-                Action.SetRecoveryAgent set = (Action.SetRecoveryAgent) action;
-                text.change(
-                        "Set the recovery key of " + replicaName(set.replica()),
-                        recoveryKey(set.replica()),
-                        newKey(set.key()));
-                text.note("The holder of a recovery key can replace the key of its replica,"
-                        + " and so controls that replica.");
+            case Action.UpdateClient update -> {
+                describeClient("Change client " + update.id() + " from", update.before());
+                describeClient("Change client " + update.id() + " to", update.after());
             }
-            case REMOVE_RECOVERY_AGENT -> {
-                Action.RemoveRecoveryAgent remove = (Action.RemoveRecoveryAgent) action;
-                text.change(
-                        "Remove the recovery key of " + replicaName(remove.replica()),
-                        recoveryKey(remove.replica()),
-                        NONE);
+            case Action.RevokeClient(int id, String owner) -> {
+                text.line("Revoke " + clientName(id) + " permanently");
+                text.value("effect", "its timers no longer fire, and its data remains");
+                text.value("owner", owner.isEmpty() ? NONE : owner + ", whose approval is sufficient");
             }
+            case Action.SetQuota set -> describeQuota(set);
+            case Action.SetLedgerBudget set -> describeLedgerBudget(set);
+            case Action.SetGrant set -> GrantReport.describeChange(set.grant(), snapshot, text);
+            case Action.WithdrawGrant withdraw ->
+                GrantReport.describeWithdrawal(withdraw.organization(), snapshot, text);
+            case Action.RestoreIdentity restore -> describeRestoration(restore);
+            case Action.UseGrant use ->
+                text.line("Use the grant of " + use.organization() + ", whose services and shared quota apply");
+            case Action.ActivateService(String service, int from, int to) ->
+                text.change("Activate a version of the service " + service, from, to);
+            case Action.ChangeJar change -> describeJar(change);
+            case Action.ChangeSettings change -> describeSettings(change);
+            case Action.CancelTimers(int client, String name) ->
+                text.line("Cancel " + (name.isEmpty() ? "the timers" : "the timer " + AsciiText.quote(Bytes.utf8(name)))
+                        + " of " + clientName(client));
         }
     }
 
     private void describeAdmission(Action.Admit admit) {
         text.line("Admit the organization " + admit.name());
-        text.value("approval key", newKey(admit.approvalKey()));
-        text.value("operator key", newKey(admit.operatorKey()));
-        new ReservationReview(cluster, lastConfig).describeNewcomer(admit.name(), text);
+        text.value("approval key", admit.approvalKey());
+        text.value("operator key", admit.operatorKey());
+        text.value("identity", identity(admit.name()).orElse(UNKNOWN_IDENTITY));
     }
 
     private void describeExpulsion(Action.Expel expel) {
@@ -223,11 +192,11 @@ final class ProposalReview {
         text.change(
                 "Set the approval key of " + set.name(),
                 organization(set.name(), Organization::approvalKey),
-                newKey(set.approvalKey()));
+                set.approvalKey());
         text.change(
                 "Set the operator key of " + set.name(),
                 organization(set.name(), Organization::operatorKey),
-                newKey(set.operatorKey()));
+                set.operatorKey());
     }
 
     private void describeParameter(Action.SetParameter set) {
@@ -244,56 +213,11 @@ final class ProposalReview {
         return unset ? NONE : Integer.toString(value);
     }
 
-    private void describeClientAction(Action action) {
-        switch ((ActionType.Client) action.type()) {
-            case ADD_CLIENT -> {
-                Action.AddClient add = (Action.AddClient) action;
-                describeClient("Add a client", add.client());
-                if (!usesGrant) {
-                    text.value(
-                            "quota",
-                            add.client().rights().readOnly() ? size(add.quotaBytes()) : quota(add.quotaBytes()));
-                }
-                newKey(add.client().key());
-            }
-            case UPDATE_CLIENT -> {
-                Action.UpdateClient update = (Action.UpdateClient) action;
-                describeClient("Change client " + update.id() + " from", update.before());
-                describeClient("Change client " + update.id() + " to", update.after());
-                newKey(update.after().key());
-                if (!update.before().owner().equals(update.after().owner())) {
-                    text.note("The timers that client " + update.id() + " has set will act for "
-                            + update.after().owner()
-                            + ". Review them with pbft timer list, or add a new client instead.");
-                }
-            }
-            case REVOKE_CLIENT -> {
-                Action.RevokeClient revoke = (Action.RevokeClient) action;
-                text.line("Revoke " + clientName(revoke.id()) + " permanently");
-                text.value("effect", "its timers no longer fire, and its data remains");
-                text.value(
-                        "owner", revoke.owner().isEmpty() ? NONE : revoke.owner() + ", whose approval is sufficient");
-            }
-            case SET_QUOTA -> describeQuota((Action.SetQuota) action);
-            case SET_LEDGER_BUDGET -> describeLedgerBudget((Action.SetLedgerBudget) action);
-            case SET_GRANT -> GrantReport.review(((Action.SetGrant) action).grant(), lastConfig, text);
-            case WITHDRAW_GRANT ->
-                GrantReport.reviewWithdrawal(((Action.WithdrawGrant) action).organization(), lastConfig, text);
-            case RESTORE_IDENTITY ->
-                new ReservationReview(cluster, lastConfig).describe((Action.RestoreIdentity) action, text);
-            case USE_GRANT ->
-                text.line("Use the grant of " + ((Action.UseGrant) action).organization()
-                        + ", whose services and shared quota apply");
-        }
-    }
-
     private void describeQuota(Action.SetQuota set) {
-        String before = find("quotas", "client", String.valueOf(set.id()))
-                .map(quota -> size(quota.path("limitBytes").asLong()))
-                .orElse(client(set.id()).isPresent() ? NONE : UNKNOWN);
-        text.change("Set the quota of " + clientName(set.id()), before, quota(set.quotaBytes()));
-        find("quotas", "client", String.valueOf(set.id()))
-                .ifPresent(quota -> noteIfReached(set.quotaBytes(), quota.path("usedBytes")));
+        String before = snapshot.quota(set.id())
+                .map(quota -> size(quota.limitBytes()))
+                .orElse(snapshot.client(set.id()).isPresent() ? NONE : UNKNOWN);
+        text.change("Set the quota of " + clientName(set.id()), before, size(set.quotaBytes()));
     }
 
     private void describeLedgerBudget(Action.SetLedgerBudget set) {
@@ -301,80 +225,39 @@ final class ProposalReview {
         text.change(
                 "Set the daily ledger budget of "
                         + (isDefault ? "each organization that has none of its own" : set.organization()),
-                find("ledgerBudgets", "organization", set.organization())
-                        .map(budget -> size(budget.path("bytesPerDay").asLong()))
-                        .orElse(lastConfig.has("ledgerBudgets") ? NONE : UNKNOWN),
+                snapshot.ledgerBudgets()
+                        .map(all -> size(all.getOrDefault(set.organization(), 0L)))
+                        .orElse(UNKNOWN),
                 set.bytesPerDay() == 0 && !isDefault ? "the default, if there is one" : size(set.bytesPerDay()));
-        if (set.bytesPerDay() == 0) {
-            text.note("An organization without a ledger budget can fill the disks of all organizations.");
-        }
     }
 
-    private void describeServiceAction(Action action) {
-        switch ((ActionType.Service) action.type()) {
-            case ACTIVATE_SERVICE -> describeActivation((Action.ActivateService) action);
-            case CHANGE_JAR -> describeJar((Action.ChangeJar) action);
-            case CHANGE_SETTINGS -> describeSettings((Action.ChangeSettings) action);
-            case CANCEL_TIMERS -> {
-                Action.CancelTimers cancel = (Action.CancelTimers) action;
-                text.line("Cancel "
-                        + (cancel.name().isEmpty()
-                                ? "the timers"
-                                : "the timer " + ReviewText.quote(Bytes.utf8(cancel.name())))
-                        + " of " + clientName(cancel.client()));
-            }
-        }
-    }
-
-    private void describeActivation(Action.ActivateService activate) {
+    private void describeRestoration(Action.RestoreIdentity restore) {
+        String name = restore.organization();
+        // A restoration keeps the charter, so a saved identity may be outdated and must not suggest "no change".
+        Optional<String> before = identity(name).filter(saved -> !saved.equals(restore.identity()));
         text.change(
-                "Activate a version of the service " + activate.service(),
-                activate.fromVersion(),
-                activate.toVersion());
-        text.note("An activation cannot be undone. A replica that lacks the version halts.");
-        WorkLimitOptions.noteOnActivation(activate.service(), activate.fromVersion(), activate.toVersion())
-                .ifPresent(text::note);
-        if (activate.equals(OutcomeConfirmation.ACTIVATION)) {
-            text.note("Replicas will confirm the outcome of every batch, which adds latency.");
-        } else if (!activate.service().equals(FeatureLevel.SERVICE)) {
-            text.note("Unless the service is built in, this proposal does not name its code. A pinned jar would.");
-        } else if (activate.toVersion() > FeatureLevel.NEWEST) {
-            text.risk("This release supports feature levels only up to " + FeatureLevel.NEWEST
-                    + ". Do not approve unless the replicas run a release with level " + activate.toVersion()
-                    + ", because the cluster would otherwise halt until such a release exists.");
-        }
+                "Restore the identity under which services see " + name,
+                before.orElse(UNKNOWN_IDENTITY),
+                restore.identity());
+        text.value(
+                "hands over", "all assets, rights and obligations that any service records for " + restore.identity());
+        text.value("to", "all present and future clients of " + name + ", and their timers");
+        text.value(
+                "leaves",
+                "all that services record for " + before.orElse("its present identity") + " without a member");
+        text.value("omits", "the earlier member's clients, keys, grant, quotas and ledger budget");
     }
 
     private void describeJar(Action.ChangeJar change) {
         if (change.next().isRetired()) {
             text.line("Retire the service " + change.next().service() + ", which keeps its data");
-            text.note("All operations and reads of a retired service fail, for every organization.");
         } else {
             text.line("Activate " + change.next().describe());
             text.jar(change.next());
-            text.featureLevel(JarRisks.featureLevel(lastConfig));
-            JarRisks.of(change, lastConfig).forEach(text::risk);
             change.limits().ifPresent(limits -> text.value("limits", limits.describe()));
-            if (change.limits()
-                    .filter(limits -> limits.steps() > WorkLimits.DEFAULT.steps())
-                    .isPresent()) {
-                text.note(
-                        "The step limit exceeds the default, so a faulty operation can pause the cluster for longer.");
-            }
             if (change.minSteps() > 0) {
                 text.value("price", "at least " + change.minSteps() + " steps per call");
-                text.note("A batch will run only about " + WorkBudget.STEPS / change.minSteps()
-                        + " calls of this service, which limits its throughput.");
             }
-            if (!change.confirmsOutcomes()) {
-                text.note("Replicas will reply before a quorum has confirmed this version's outcomes."
-                        + " If the jar is not deterministic, acknowledged writes can be contradicted or lost.");
-            }
-            if (change.previousVersion() > 0) {
-                text.note(ReviewText.UNTRIED);
-            }
-            text.note("An activation cannot be undone. Give your replica the jar before you approve,"
-                    + " or it will halt until it has it.");
         }
         String previous = "version " + change.previousVersion();
         if (!change.replaced().equals(Digest.ZERO)) {
@@ -388,71 +271,45 @@ final class ProposalReview {
     }
 
     private void describeSettings(Action.ChangeSettings change) {
-        JsonNode before = lastConfig.path("settings");
-        boolean known = before.path("revision").asLong(-1) == change.revision();
-        List<String> disabled = new ArrayList<>();
-        before.path("disabledServices").forEach(name -> disabled.add(name.asText()));
+        Optional<ClusterSettings> before = snapshot.settings().filter(known -> known.revision() == change.revision());
         text.change(
                 "Set the limit on the state's size",
-                known ? size(before.path("limitBytes").asLong()) : UNKNOWN,
+                before.map(known -> size(known.limitBytes())).orElse(UNKNOWN),
                 size(change.limitBytes()));
         text.change(
                 "Set the disabled services",
-                known ? disabled : UNKNOWN,
-                change.disabled().stream().map(BuiltInService::serviceName).toList());
-        boolean isNewLimit = change.limitBytes() != before.path("limitBytes").asLong();
-        StallRisks.ofSizeLimit(change.limitBytes(), before.path("stateBytes").asLong())
-                .forEach(risk -> text.riskIf(isNewLimit, risk));
-        if (!change.disabled().contains(BuiltInService.GUEST)
-                && (!known || disabled.contains(BuiltInService.GUEST.serviceName()))) {
-            text.note("The guest service will be enabled" + (known ? "" : ", if it is not already")
-                    + ". Client 0 may create guests, and remove those of any client.");
-        }
+                before.map(known -> names(known.disabled())).orElse(UNKNOWN),
+                names(change.disabled()));
     }
 
-    private void describeRecovery(EraConfig after) {
-        RecoveryPolicy policy = after.recovery();
-        text.value("recovery", schedule(policy.periodSeconds(), policy.keyLifetimeSeconds()));
-        for (ReplicaInfo replica : after.replicas()) {
-            if (policy.isEnabled() && policy.agent(replica.id()).isEmpty()) {
-                text.note("Replica " + replica.id() + " has no recovery agent, so "
-                        + (policy.keyLifetimeSeconds() > 0
-                                ? "clients ignore its replies."
-                                : "its key is not renewed."));
-            }
+    private static String names(Set<BuiltInService> services) {
+        return services.stream().map(BuiltInService::serviceName).toList().toString();
+    }
+
+    /** Always states the cancellation, because a different proposal can start to wait between an approval and its submission. */
+    private void describeResult(EraConfig after) {
+        text.outcome(after);
+        text.value("cancels", "all open proposals, and any accepted proposal that is waiting for new replicas,");
+        text.value("", "even if it is accepted after you approve. 'pbft proposal status' checks for one now");
+        if (cluster.era().recovery().isEnabled() || after.recovery().isEnabled()) {
+            text.value("recovery", schedule(after.recovery()));
         }
     }
 
     private void describeClient(String heading, ClientRecord client) {
-
         text.line(heading);
         text.value("owner", client.owner().isEmpty() ? "none, so only the threshold can revoke it" : client.owner());
-        text.value("name", ReviewText.quote(Bytes.utf8(client.name())));
+        text.value("name", AsciiText.quote(Bytes.utf8(client.name())));
         text.value("key", client.key());
         if (client.rights().equals(Rights.OBSERVER)) {
             text.value("access", "copies the whole ledger, as an observer");
-            text.note("An observer reads every operation of every client, including past ones.");
-            return;
-        }
-        text.access(client.rights());
-    }
-
-    private void noteIfReached(long limitBytes, JsonNode usedBytes) {
-        if (limitBytes > 0 && usedBytes.asLong() >= limitBytes) {
-            text.note(size(usedBytes.asLong()) + " are already in use, so writes that add data will fail.");
+        } else {
+            text.access(client.rights());
         }
     }
 
-    private String quota(long bytes) {
-        if (bytes == 0) {
-            text.note("A client that writes without a quota can fill the disks of all organizations.");
-        }
-        return size(bytes);
-    }
-
-    private PublicKey newKey(PublicKey key) {
-        text.note("Anyone can put a key into a proposal. Confirm each new key with its owner over a separate channel.");
-        return key;
+    private Optional<String> identity(String organization) {
+        return snapshot.identities().map(all -> all.of(organization));
     }
 
     private Object organization(String name, Function<Organization, Object> field) {
@@ -481,23 +338,15 @@ final class ProposalReview {
 
     private String clientName(int id) {
         return "client " + id + " ("
-                + client(id)
-                        .map(client -> "name "
-                                + ReviewText.quote(
-                                        Bytes.utf8(client.path("name").asText())) + ", owner "
-                                + client.path("owner").asText(NONE))
+                + snapshot.client(id)
+                        .map(client -> "name " + AsciiText.quote(Bytes.utf8(client.name())) + ", owner "
+                                + (client.owner().isEmpty() ? NONE : client.owner()))
                         .orElse(UNKNOWN)
                 + ")";
     }
 
-    private Optional<JsonNode> client(int id) {
-        return find("registered", "node", "client-" + id);
-    }
-
-    private Optional<JsonNode> find(String list, String field, String value) {
-        return StreamSupport.stream(lastConfig.path(list).spliterator(), false)
-                .filter(entry -> entry.path(field).asText().equals(value))
-                .findFirst();
+    private static String schedule(RecoveryPolicy policy) {
+        return schedule(policy.periodSeconds(), policy.keyLifetimeSeconds());
     }
 
     private static String schedule(int periodSeconds, int keyLifetimeSeconds) {

@@ -3,6 +3,7 @@ package io.pbft.cli.governance;
 import io.pbft.cli.cluster.ClusterDirOption;
 import io.pbft.client.admin.AdminClient;
 import io.pbft.client.admin.ProposalStatus;
+import io.pbft.client.admin.internal.review.ClusterSnapshot;
 import io.pbft.protocol.governance.Proposal;
 import io.pbft.support.Exit;
 import io.pbft.support.text.Json;
@@ -52,8 +53,8 @@ public final class ProposalStatusCommand implements Callable<Integer> {
                 out.println(describe(status));
             }
             if (status == ProposalStatus.OPEN) {
-                CancellationReview.cancelledBy(admin, proposal)
-                        .map(CancellationReview::effect)
+                AwaitedProposal.cancelledBy(admin, proposal)
+                        .map(waiting -> ClusterSnapshot.Waiting.of(waiting).cancellation())
                         .ifPresent(effect -> spec.commandLine().getErr().println("Note: " + effect));
             }
         }

@@ -1,6 +1,5 @@
 package io.pbft.cli.governance;
 
-import com.fasterxml.jackson.databind.JsonNode;
 import io.pbft.cli.cluster.ClusterDirectory;
 import io.pbft.cli.support.RiskOptions;
 import io.pbft.client.ClientConfig;
@@ -123,14 +122,19 @@ public final class ProposeOptions {
 
     /** Writes a proposal with the actions that {@code builder} derives from the running cluster, and prints its review. */
     public int write(Function<AdminClient, List<Action>> builder) {
-        return save(() -> proposeOnline(builder, ClientConfig.DEADLINE));
+        return write(builder, List.of());
+    }
+
+    /** Also reviews the files of the jars that the actions activate. */
+    public int write(Function<AdminClient, List<Action>> builder, List<Path> jars) {
+        return save(() -> proposeOnline(builder, jars, ClientConfig.DEADLINE));
     }
 
     /** Works like {@link #write}, but builds on the newest known era if the cluster orders no requests. */
     public int writeEvenIfStalled(Supplier<List<Action>> actions) {
         return save(() -> {
             try {
-                return proposeOnline(admin -> actions.get(), STALL_TIMEOUT);
+                return proposeOnline(admin -> actions.get(), List.of(), STALL_TIMEOUT);
             } catch (AdminException e) {
                 if (e.reason() != AdminException.Reason.OUTCOME_UNKNOWN) {
                     throw e;
@@ -138,7 +142,7 @@ public final class ProposeOptions {
             }
             ClusterConfig cluster = own().discover(List.of());
             Proposal proposal = propose(validity -> Proposals.propose(cluster, actions.get(), validity));
-            printReview(proposal, cluster, own().lastConfig());
+            ChangeReview.confirmOffline(cluster, own(), proposal, risks, reviewOutput());
             spec.commandLine()
                     .getErr()
                     .println("Note: The cluster does not respond, so the proposal builds on era "
@@ -148,29 +152,18 @@ public final class ProposeOptions {
         });
     }
 
-    private Proposal proposeOnline(Function<AdminClient, List<Action>> builder, Duration timeout) {
+    private Proposal proposeOnline(Function<AdminClient, List<Action>> builder, List<Path> jars, Duration timeout) {
         try (AdminClient admin = own().connect(own().directory().operatorKeyFile(), timeout)) {
             Proposal proposal = propose(admin, builder);
-            ClusterConfig cluster = admin.activeEra();
-            OnlineReview online = new OnlineReview(admin, cluster, own());
-            printReview(proposal, cluster, online.currentConfig(proposal));
-            risks.confirm(online.heapRisks(proposal));
-            risks.confirm(admin.activationRisks(proposal));
-            PrintWriter err = spec.commandLine().getErr();
-            CancellationReview.cancelledBy(admin, proposal)
-                    .ifPresent(waiting -> CancellationReview.confirm(waiting, proposal, cluster, risks, err));
-            online.confirmLedgerGaps(proposal, risks);
+            ChangeReview.confirm(admin.connection(), own(), proposal, jars, risks, reviewOutput());
             return proposal;
         }
     }
 
-    private void printReview(Proposal proposal, ClusterConfig cluster, JsonNode lastConfig) {
-        ReviewText review = Signable.of(proposal, cluster, own(), lastConfig).review();
-        review.print(
-                isSet("--json")
-                        ? spec.commandLine().getErr()
-                        : spec.commandLine().getOut());
-        risks.confirmReviewed(review.risks());
+    private PrintWriter reviewOutput() {
+        return isSet("--json")
+                ? spec.commandLine().getErr()
+                : spec.commandLine().getOut();
     }
 
     private int save(Supplier<Proposal> source) {
@@ -221,7 +214,7 @@ public final class ProposeOptions {
             if (!client.revoked() && !isSet("--dry-run")) {
                 Proposal proposal = propose(admin, connected -> List.of(new Action.RevokeClient(id, client.owner())));
                 Approval approval = key.approve(
-                        Signable.of(proposal, admin.config(), own()),
+                        ChangeReview.signable(admin.connection(), own(), proposal),
                         own(),
                         risks,
                         spec.commandLine().getErr());

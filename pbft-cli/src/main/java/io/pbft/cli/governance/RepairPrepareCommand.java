@@ -1,6 +1,7 @@
 package io.pbft.cli.governance;
 
 import io.pbft.cli.cluster.StatusResult;
+import io.pbft.client.admin.internal.review.AsciiText;
 import io.pbft.crypto.io.DurableFiles;
 import io.pbft.protocol.ClusterConfig;
 import io.pbft.protocol.repair.RepairFile;
@@ -168,7 +169,7 @@ final class RepairPrepareCommand implements Callable<Integer> {
 
     private static void requireKnownService(String name, ReplicaHistory replica, Optional<ReplicaStatus> running) {
         if (!name.matches(RepairPlanner.SERVICE_NAME_PATTERN)) {
-            throw CliException.usage("--suspend: expected the name of a service, found " + ReviewText.escape(name));
+            throw CliException.usage("--suspend: expected the name of a service, found " + AsciiText.escape(name));
         }
         if (name.isEmpty()) {
             return;

@@ -2,6 +2,7 @@ package io.pbft.cli.governance;
 
 import io.pbft.cli.cluster.ClusterDirectory;
 import io.pbft.cli.support.InputFile;
+import io.pbft.client.admin.internal.review.AsciiText;
 import io.pbft.crypto.Bytes;
 import io.pbft.crypto.PublicKey;
 import io.pbft.protocol.ClusterConfig;
@@ -113,7 +114,7 @@ final class RepairReview {
             }
             return file;
         } catch (MalformedMessage e) {
-            throw TextBlock.error(path, ReviewText.escape(String.valueOf(e.getMessage())) + ". Ask for a new copy");
+            throw TextBlock.error(path, AsciiText.escape(String.valueOf(e.getMessage())) + ". Ask for a new copy");
         } catch (IOException e) {
             throw input.readError(e);
         }
@@ -257,7 +258,7 @@ final class RepairReview {
     private void describeKey(Bytes key, KeptState kept, KeptState own) {
         text.value(
                 "key",
-                ReviewText.quote(key) + " is " + describeValue(kept, key) + " instead of " + describeValue(own, key));
+                AsciiText.quote(key) + " is " + describeValue(kept, key) + " instead of " + describeValue(own, key));
         if (repair.service().isEmpty() || !key.startsWith(Service.prefix(repair.service()))) {
             text.note("The kept state differs outside the suspended service. Only a bundle or timer that calls"
                     + " the service can cause that.");
@@ -268,7 +269,7 @@ final class RepairReview {
         return state.application().containsKey(key)
                 ? state.application()
                         .getOrDefault(key, Optional.empty())
-                        .map(ReviewText::quote)
+                        .map(AsciiText::quote)
                         .orElse("deleted")
                 : "unchanged";
     }

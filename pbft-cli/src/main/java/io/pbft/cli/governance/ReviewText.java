@@ -2,8 +2,9 @@ package io.pbft.cli.governance;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.ObjectMapper;
-import io.pbft.audit.determinism.JarScan;
-import io.pbft.crypto.Bytes;
+import io.pbft.cli.support.RiskOptions;
+import io.pbft.client.admin.internal.review.AsciiText;
+import io.pbft.client.admin.internal.review.Review;
 import io.pbft.crypto.Digest;
 import io.pbft.protocol.ClusterConfig.ReplicaInfo;
 import io.pbft.protocol.Quorum;
@@ -12,15 +13,12 @@ import io.pbft.protocol.governance.Charter;
 import io.pbft.protocol.governance.Identities;
 import io.pbft.protocol.governance.Organization;
 import io.pbft.protocol.membership.EraConfig;
-import io.pbft.protocol.membership.FeatureLevel;
 import io.pbft.protocol.service.JarVersion;
 import io.pbft.support.CliException;
-import io.pbft.support.jar.ServiceFiles;
 import java.io.IOException;
 import java.io.PrintWriter;
 import java.nio.file.Path;
 import java.util.ArrayList;
-import java.util.HexFormat;
 import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Locale;
@@ -30,17 +28,12 @@ import java.util.stream.Collectors;
 
 /** Collects the description that a reviewer reads. It prints only ASCII, so no value can hide or imitate other text. */
 final class ReviewText {
-    static final String UNTRIED =
-            "The new version may take indexes offline, or fail to read stored rows. Run 'pbft service"
-                    + " try --json' on a new backup, and pass its output to 'pbft proposal show --trial'.";
-
     private final List<String> lines = new ArrayList<>();
     private final Set<String> notes = new LinkedHashSet<>();
     private final List<JarVersion> jars = new ArrayList<>();
     private final Set<String> risks = new LinkedHashSet<>();
     private String digestHex = "";
     private String clusterHex = "";
-    private int featureLevel = FeatureLevel.NEWEST;
 
     /** Adds the line that identifies the reviewed content. */
     void title(String label, Digest digest) {
@@ -78,7 +71,7 @@ final class ReviewText {
                 (rights.readOnly() ? "reads " : "reads and writes ")
                         + (rights.prefixes().isEmpty() ? "all keys" : "keys with these prefixes")
                         + (rights.operations().isEmpty() ? "" : ", but only through these operations"));
-        rights.prefixes().forEach(prefix -> value("prefix", quote(prefix)));
+        rights.prefixes().forEach(prefix -> value("prefix", AsciiText.quote(prefix)));
         rights.operations().forEach(name -> value("operation", name));
     }
 
@@ -92,37 +85,20 @@ final class ReviewText {
         risks.add(text);
     }
 
-    void riskIf(boolean isProbableMistake, String text) {
-        (isProbableMistake ? risks : notes).add(text);
+    void add(Review review) {
+        notes.addAll(review.explanations());
+        notes.addAll(review.notes());
+        review.risks().forEach(risk -> risks.add(risk.text()));
     }
 
     List<String> risks() {
-        return risks.stream().map(ReviewText::escape).toList();
+        return risks.stream().map(AsciiText::escape).toList();
     }
 
-    /** Adds a jar's digest in the form of sha256sum, and a note on its power. */
+    /** Adds a jar's digest in the form of sha256sum. */
     void jar(JarVersion jar) {
         jars.add(jar);
         value("sha256", jar.digest().toHex());
-        note("A jar runs with all privileges of every replica. Build it from source that you have"
-                + " reviewed, and compare the output of sha256sum.");
-    }
-
-    /** Sets the level at which the described jars would be activated, unless they belong to a new cluster. */
-    void featureLevel(int level) {
-        featureLevel = level;
-    }
-
-    /** Adds the warnings about the reviewer's copies of the described jars, without running their code. */
-    ReviewText scanJars(List<Path> files) {
-        for (Path file : files) {
-            if (!jars.contains(ServiceFiles.readPinned(file).version())) {
-                throw CliException.failed("cannot review " + file + ", because the document names no jar with its"
-                        + " digest and version. Obtain the right jar before you approve");
-            }
-            JarScan.warnings(file, featureLevel).forEach(warning -> note(file.getFileName() + ": " + warning));
-        }
-        return this;
     }
 
     /** Adds the indexes and faults from the reviewer's own trial, because a review has no data and runs no code. */
@@ -146,7 +122,7 @@ final class ReviewText {
         if (!trial.path("clusterId").asText().equals(clusterHex)) {
             note("The trial did not use the data of this cluster.");
         } else if (jars.size() == 1 && trial.at("/services/0/indexes").isArray()) {
-            notes.remove(UNTRIED);
+            notes.remove(Review.UNTRIED);
         }
         line("Trial at sequence number " + trial.path("seq").asLong());
         value("cluster", trial.path("clusterId").asText());
@@ -171,7 +147,7 @@ final class ReviewText {
         }
     }
 
-    /** States who can decide and how many faults the cluster tolerates, and notes a risky distribution of power. */
+    /** States who can decide and how many faults the cluster tolerates. */
     void outcome(EraConfig config) {
         Charter charter = config.charter();
         int count = charter.organizations().size();
@@ -179,14 +155,21 @@ final class ReviewText {
         line("Result");
         value("approvals", charter.threshold() + " of " + count + ": " + names(charter));
         value("replicas", quorum.replicas() + ", of which f = " + quorum.faulty() + " may be faulty");
-        StallRisks.of(config).forEach(this::note);
     }
 
     void print(PrintWriter out) {
-        lines.forEach(line -> out.println(escape(line)));
-        notes.stream().filter(note -> !risks.contains(note)).forEach(note -> out.println("Note: " + escape(note)));
+        lines.forEach(line -> out.println(AsciiText.escape(line)));
+        notes.stream()
+                .filter(note -> !risks.contains(note))
+                .forEach(note -> out.println("Note: " + AsciiText.escape(note)));
         risks().forEach(risk -> out.println("Warning: " + risk));
         out.flush();
+    }
+
+    /** Prints the text, and returns if its risks are accepted. */
+    void confirm(RiskOptions options, PrintWriter out) {
+        print(out);
+        options.confirmReviewed(risks());
     }
 
     static String names(Charter charter) {
@@ -195,24 +178,5 @@ final class ReviewText {
 
     static String describe(ReplicaInfo replica) {
         return replica.address() + " with key " + replica.publicKey();
-    }
-
-    static String escape(String text) {
-        return escape(Bytes.utf8(text), "");
-    }
-
-    /** Quotes an arbitrary value. Spaces are escaped too, so that the value cannot imitate a line when a terminal wraps it. */
-    static String quote(Bytes value) {
-        return '"' + escape(value, " \\").replace("\"", "\\\"") + '"';
-    }
-
-    private static String escape(Bytes text, String reserved) {
-        StringBuilder escaped = new StringBuilder();
-        for (byte b : text.toByteArray()) {
-            boolean plain = b >= ' ' && b <= '~' && reserved.indexOf(b) < 0;
-            escaped.append(
-                    plain ? Character.toString(b) : "\\x" + HexFormat.of().toHexDigits(b));
-        }
-        return escaped.toString();
     }
 }

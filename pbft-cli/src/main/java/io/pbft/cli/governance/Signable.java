@@ -1,7 +1,9 @@
 package io.pbft.cli.governance;
 
-import com.fasterxml.jackson.databind.JsonNode;
 import io.pbft.cli.support.RiskOptions;
+import io.pbft.client.admin.internal.review.AsciiText;
+import io.pbft.client.admin.internal.review.ClusterSnapshot;
+import io.pbft.client.admin.internal.review.Review;
 import io.pbft.crypto.Bytes;
 import io.pbft.crypto.Ed25519;
 import io.pbft.crypto.PublicKey;
@@ -13,11 +15,9 @@ import io.pbft.protocol.governance.Descriptor;
 import io.pbft.protocol.governance.Genesis;
 import io.pbft.protocol.governance.Organization;
 import io.pbft.protocol.governance.Proposal;
-import io.pbft.protocol.legacy.LayerChecks;
 import io.pbft.protocol.membership.Change.Approval;
 import io.pbft.protocol.membership.ClusterIds;
 import io.pbft.protocol.membership.EraConfig;
-import io.pbft.protocol.membership.Feature;
 import io.pbft.protocol.membership.FeatureLevel;
 import io.pbft.protocol.membership.ParameterValues;
 import io.pbft.protocol.service.JarVersion;
@@ -29,7 +29,6 @@ import java.time.Instant;
 import java.util.List;
 import java.util.Optional;
 import java.util.function.Function;
-import java.util.stream.Stream;
 
 /**
  * A descriptor, genesis or proposal, in the form in which a person reviews it and an approval key signs it.
@@ -48,21 +47,23 @@ record Signable(
         Optional<String> obstacle,
         Function<Approval, TextBlock> result) {
 
-    /** Decodes a block of any of the three kinds, and checks it against the reviewer's directory. */
-    static Signable decode(Path file, TextBlock block, OrganizationDirectory own) {
+    /** Decodes a block of any of the three kinds, and checks it against the reviewer's directory and copies of its jars. */
+    static Signable decode(Path file, TextBlock block, OrganizationDirectory own, List<Path> jars) {
         return switch (block.kind()) {
             case DESCRIPTOR -> {
+                ChangeReview.requireNoJar(jars);
                 Descriptor descriptor = block.decode(file, TextBlock.Kind.DESCRIPTOR, Descriptor.Signed::decode)
                         .descriptor();
                 boolean isOwn = own.findDescriptor().equals(Optional.of(descriptor));
                 yield of(descriptor, isOwn ? Optional.empty() : Optional.of("it differs from " + own.descriptorFile()));
             }
-            case GENESIS -> of(Documents.genesis(file, block), own);
+            case GENESIS -> of(Documents.genesis(file, block), own, jars);
             case PROPOSAL, APPROVAL ->
                 of(
                         block.decode(file, TextBlock.Kind.PROPOSAL, Proposal::decode),
                         own.directory().readNewestConfig(),
-                        own);
+                        own,
+                        jars);
         };
     }
 
@@ -86,10 +87,10 @@ record Signable(
                         TextBlock.Kind.DESCRIPTOR, new Descriptor.Signed(descriptor, approval.signature()).encode()));
     }
 
-    static Signable of(ClusterConfig genesis, OrganizationDirectory own) {
+    static Signable of(ClusterConfig genesis, OrganizationDirectory own, List<Path> jars) {
         Optional<String> unverified =
                 genesis.era().predecessor().map(old -> "its initial state is unverified. " + SuccessorOptions.ADVICE);
-        ReviewText review = describe(genesis);
+        ReviewText review = describe(genesis, jars);
         unverified.ifPresent(reason -> review.risk("This review is incomplete, because " + reason + "."));
         return of(genesis, own, review, unverified);
     }
@@ -111,7 +112,7 @@ record Signable(
                 approval -> Documents.approval(payload, approval));
     }
 
-    static ReviewText describe(ClusterConfig genesis) {
+    static ReviewText describe(ClusterConfig genesis, List<Path> jars) {
         ReviewText text = new ReviewText();
         text.title("Genesis with fingerprint", genesis.charter().id());
         genesis.era().predecessor().ifPresent(old -> {
@@ -130,37 +131,28 @@ record Signable(
         if (genesis.era().predecessor().isEmpty()) {
             text.line("Run the services "
                     + ClusterIds.initialServices(genesis.clusterId()).toOption());
-            if (!Feature.CONFIRMED_SERVICES.isInitialIn(genesis.clusterId())) {
-                text.risk(
-                        "The cluster ID is that of release 0.9.0 or earlier, which enables etcd and ZooKeeper, and the"
-                                + " fingerprint does not cover that. Build the genesis with this release.");
-            }
         }
         for (JarVersion jar : genesis.era().genesisJars()) {
             text.line("Start with " + jar.describe());
             text.jar(jar);
         }
-        if (!Feature.LAYER_CHECKS.isInitialIn(genesis.clusterId())) {
-            text.note("The cluster ID is that of release 0.4.0, so bundles and timers can call disabled services."
-                    + " Build the genesis with this release, or activate " + LayerChecks.SERVICE + "="
-                    + LayerChecks.CHECKED_VERSION + " later.");
-        }
-        int level = FeatureLevel.initial(genesis.clusterId());
-        if (Stream.of(Feature.values()).anyMatch(feature -> !feature.isActiveAt(level))) {
-            text.note("The cluster ID is that of an earlier release, so the newest features may be inactive."
-                    + " Build the genesis with this release, or activate " + FeatureLevel.SERVICE + "="
-                    + FeatureLevel.NEWEST + " later.");
-        }
         text.outcome(EraConfig.of(genesis));
-        StallRisks.of(EraConfig.of(genesis)).forEach(text::risk);
+        text.add(Review.ofGenesis(
+                genesis,
+                ChangeReview.scan(jars, genesis.era().genesisJars(), FeatureLevel.initial(genesis.clusterId()))));
         return text;
     }
 
-    static Signable of(Proposal proposal, ClusterConfig cluster, OrganizationDirectory own) {
-        return of(proposal, cluster, own, own.lastConfig());
+    /** Reviews a proposal offline. */
+    static Signable of(Proposal proposal, ClusterConfig cluster, OrganizationDirectory own, List<Path> jars) {
+        SavedConfig saved = own.lastConfig();
+        return of(proposal, saved.snapshot(cluster), saved.basis(), own, jars);
     }
 
-    static Signable of(Proposal proposal, ClusterConfig cluster, OrganizationDirectory own, JsonNode lastConfig) {
+    /** @param basis the origin of the snapshot */
+    static Signable of(
+            Proposal proposal, ClusterSnapshot snapshot, String basis, OrganizationDirectory own, List<Path> jars) {
+        ClusterConfig cluster = snapshot.cluster();
         Path directory = own.directory().path();
         if (!proposal.clusterId().equals(cluster.clusterId())) {
             throw CliException.failed(
@@ -177,12 +169,12 @@ record Signable(
         }
         ReviewText review;
         try {
-            review = ProposalReview.of(proposal, cluster, lastConfig);
+            review = ProposalReview.of(proposal, snapshot, basis, jars);
         } catch (IllegalArgumentException e) {
             throw CliException.failed(
-                    "the proposal cannot be applied: " + ReviewText.escape(String.valueOf(e.getMessage())));
+                    "the proposal cannot be applied: " + AsciiText.escape(String.valueOf(e.getMessage())));
         }
-        Optional<String> reusedKey = new ReservationReview(cluster, lastConfig).reusedKeyProblem(proposal);
+        Optional<String> reusedKey = own.lastConfig().reusedKeyProblem(proposal, cluster);
         reusedKey.ifPresent(problem ->
                 review.risk("Unless it was already executed, the proposal will fail, because " + problem + "."));
         byte[] payload = proposal.signingPayload();

@@ -17,6 +17,7 @@ import java.nio.file.Path;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.Comparator;
+import java.util.List;
 import java.util.Optional;
 import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Model.CommandSpec;
@@ -97,7 +98,7 @@ final class SuccessorOptions {
             throw CliException.failed("cannot use the genesis, because it is dated " + built + ". Check the clocks");
         }
         Instant taken = Instant.ofEpochMilli(state.backupMillis());
-        ReviewText text = Signable.describe(genesis);
+        ReviewText text = Signable.describe(genesis, List.of());
         text.line("Verified backup");
         text.value(
                 "agreed time",

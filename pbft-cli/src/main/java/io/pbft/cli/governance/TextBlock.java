@@ -1,6 +1,7 @@
 package io.pbft.cli.governance;
 
 import io.pbft.cli.support.InputFile;
+import io.pbft.client.admin.internal.review.AsciiText;
 import io.pbft.crypto.Bytes;
 import io.pbft.crypto.Digest;
 import io.pbft.crypto.io.DurableFiles;
@@ -78,8 +79,7 @@ record TextBlock(Kind kind, Bytes content) {
         } catch (MalformedMessage | ConfigException | IllegalArgumentException e) {
             throw error(
                     file,
-                    "it is invalid or comes from a later release: "
-                            + ReviewText.escape(String.valueOf(e.getMessage())));
+                    "it is invalid or comes from a later release: " + AsciiText.escape(String.valueOf(e.getMessage())));
         }
     }
 

@@ -1,5 +1,8 @@
 package io.pbft.cli.support;
 
+import io.pbft.client.admin.internal.review.Review;
+import io.pbft.client.admin.internal.review.Risk;
+import io.pbft.client.admin.internal.review.StallRisks;
 import io.pbft.protocol.wire.Addresses;
 import io.pbft.support.CliException;
 import io.pbft.support.text.TerminalText;
@@ -51,6 +54,17 @@ public final class RiskOptions {
         }
     }
 
+    /** Prints the notes of a review, and confirms all its risks together. */
+    public void confirm(Review review) {
+        review.notes().forEach(text -> note(TerminalText.escapeLine(text)));
+        confirm(review.risks().stream().map(Risk::text).toList());
+    }
+
+    /** Returns whether the user has passed {@code --force}, with which a key rotation disregards the replica's report. */
+    public boolean ignoresReplicas() {
+        return spec.commandLine().getParseResult().hasMatchedOption("--force");
+    }
+
     /** Refuses without a prompt, because a server may be unattended. It exits with 2, so systemd does not retry. */
     public void confirmStart(String risk) {
         print(List.of(risk));
@@ -94,17 +108,13 @@ public final class RiskOptions {
 
     /** Describes the risk of a wildcard such as 0.0.0.0 or :: as a replica's agreed address. It resolves no name. */
     public static List<String> wildcardRisks(String host, int port) {
-        return host.matches("(?i)\\[?(::ffff:)?[0:.]+]?")
-                ? List.of(Addresses.format(host, port) + " is a wildcard address, so peers and clients would dial their"
-                        + " own machines instead of the replica. Specify an address that they can reach. To listen on"
-                        + " all interfaces, start the replica with --listen 0.0.0.0.")
-                : List.of();
+        return StallRisks.ofAddress(host, port).stream().toList();
     }
 
     /** Describes each wildcard among the addresses of a new cluster. */
     public static List<String> wildcardRisks(List<InetSocketAddress> replicas) {
         return replicas.stream()
-                .flatMap(address -> wildcardRisks(address.getHostString(), address.getPort()).stream())
+                .flatMap(address -> StallRisks.ofAddress(address.getHostString(), address.getPort()).stream())
                 .toList();
     }
 

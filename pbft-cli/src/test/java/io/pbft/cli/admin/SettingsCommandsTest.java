@@ -106,21 +106,6 @@ class SettingsCommandsTest {
         assertThat(succeed("limit", "none")).contains("state size limit: none");
     }
 
-    /** The dry runs keep a replica from listening on all interfaces if a guard fails. */
-    @Test
-    @Tag("slow")
-    void wildcardAddressOfAMemberIsARisk() {
-        create("init", "--services", "kv");
-        for (String change : List.of("member move 3", "member replace 3", "member add")) {
-            String command = change + " --dry-run --port 7000 --host ";
-            CommandRun refused = run(command + "0.0.0.0");
-            assertThat(refused.err()).contains("0.0.0.0:7000 is a wildcard", "--accept-risks");
-            assertThat(refused.exit()).isEqualTo(1);
-            succeed(command + "0.0.0.0 --accept-risks");
-            succeed(command + "127.0.0.1");
-        }
-    }
-
     @Test
     @Tag("slow")
     void clientAtItsQuotaDeletesDataWhileOthersKeepWriting() {
@@ -143,38 +128,6 @@ class SettingsCommandsTest {
             admin.setQuota(Integer.parseInt(id), 0);
             assertThat(admin.quotas()).isEmpty();
         }
-    }
-
-    @Test
-    @Tag("slow")
-    void limitThatStopsWritesIsARisk() {
-        create("init");
-        assertThat(run("limit 20").err()).contains("Check the unit", "Nothing was changed");
-        succeed("limit 2MiB");
-        for (String key : List.of("a", "b", "c", "d", "e")) {
-            succeed("put", key, "x".repeat(250_000));
-        }
-        assertThat(run("limit 1MiB").err()).contains("already in use", "Nothing was changed");
-        assertThat(settings().limitBytes()).isEqualTo(2 << 20);
-        succeed("limit 1MiB --accept-risks");
-        succeed("limit 1MiB");
-        succeed("limit none");
-    }
-
-    @Test
-    @Tag("slow")
-    void quotasForTheSameKeysAreARisk() {
-        create("init");
-        succeed("client add --quota 1KiB --prefix a/b/");
-        for (String command : List.of("add --prefix a/ --quota", "add --prefix a/b/c --quota", "quota 0")) {
-            CommandRun refused = run("client " + command + " 1KiB");
-            assertThat(refused.err()).contains("Client 1 also has a quota");
-            assertThat(refused.exit()).isEqualTo(Exit.NEGATIVE_RESULT);
-        }
-        assertThat(succeed("config")).doesNotContain("client-2", "quota of client-0");
-        succeed("client add --quota 1KiB --prefix b/");
-        succeed("client quota 0 1KiB --accept-risks");
-        succeed("client quota 1 2KiB");
     }
 
     @Test

@@ -60,7 +60,7 @@ class CollectedProposalsTest {
         Path grants = orgs.propose("acme", "ledger budget 1GiB");
         append(grants, "ledger budget 2GiB --org birch");
         for (String org : FourFounders.NAMES) {
-            assertThat(append(grants, grant(org, org + "/"))).contains("the present clients and grants");
+            assertThat(append(grants, grant(org, org + "/"))).contains("the running cluster");
         }
 
         orgs.pass(grants, "acme");

@@ -25,8 +25,10 @@ import io.pbft.protocol.governance.ClientRecord;
 import io.pbft.protocol.governance.Grant;
 import io.pbft.protocol.governance.Proposal;
 import io.pbft.protocol.service.JarVersion;
+import io.pbft.protocol.service.Query;
 import io.pbft.protocol.service.WorkLimits;
 import io.pbft.replica.service.PinnedJar;
+import io.pbft.replica.service.TypedService;
 import io.pbft.support.text.Json;
 import java.io.IOException;
 import java.io.InputStream;
@@ -89,7 +91,11 @@ class OfflineCommandsTest {
 
     private static String review(JsonNode lastConfig, Action... actions) {
         StringWriter text = new StringWriter();
-        ProposalReview.of(proposal(Duration.ofDays(1), actions), cluster, lastConfig)
+        ProposalReview.of(
+                        proposal(Duration.ofDays(1), actions),
+                        new SavedConfig(lastConfig).snapshot(cluster),
+                        "",
+                        List.of())
                 .print(new PrintWriter(text));
         return text.toString().replaceAll("\\s+", " ");
     }
@@ -657,6 +663,46 @@ class OfflineCommandsTest {
         Path change = mail(proposal(Duration.ofDays(1), new Action.ChangeJar(version, Digest.ZERO)));
         assertThat(orgs.run("acme", "proposal show", change, "--jar", jar)).contains("overrides migrate");
         assertThat(orgs.fail("acme", "proposal show", genesis, "--jar", jar)).contains("names no jar");
+    }
+
+    @Test
+    void approverWhoHasTheJarMustAcceptItsRisks(@TempDir Path temp) throws Exception {
+        Path jar = TestJars.withNestedClasses(temp, ClockShop.class, "shop", 1);
+        Path change = mail(proposal(
+                Duration.ofDays(1), new Action.ChangeJar(PinnedJar.read(jar).version(), Digest.ZERO)));
+        Path founding =
+                orgs.mail(orgs.run("acme", "genesis build --threshold 3 --accept-risks --service", jar, DESCRIPTORS));
+
+        assertThat(List.of(
+                        orgs.run("acme", "proposal show", change, "--jar", jar),
+                        orgs.fail("acme", "proposal approve", change, "--jar", jar),
+                        orgs.fail("acme", "genesis approve", founding, "--jar", jar)))
+                .allSatisfy(text -> assertThat(text).containsPattern("Warning: .*reads the clock"));
+        assertThat(orgs.fail("acme", "genesis build --threshold 4 --service", jar, DESCRIPTORS))
+                .contains("has a veto", "reads the clock");
+        assertThat(orgs.run("acme", "proposal approve --accept-risks", change, "--jar", jar))
+                .contains("PBFT APPROVAL");
+    }
+
+    /** A service that is not deterministic. */
+    public static final class ClockShop extends TypedService {
+        public record Now() implements Query<Long> {}
+
+        public ClockShop() {
+            super("shop");
+            onQuery(Now.class, (_, _) -> System.nanoTime());
+        }
+    }
+
+    @Test
+    void savedConfigurationShowsWhetherAGrantNamesOnlyPinnedJars() {
+        JsonNode last = Json.parse("""
+                {"registered": [], "grants": [], "jarRules": {"bank": {"version": 1}, "old": {"version": 1}},
+                 "services": [{"name": "bank", "kind": "pinned"}, {"name": "old", "kind": "releases"}]}""");
+        assertThat(review(last, grantOfAllKeys("acme", "bank")))
+                .contains("Note: A client without a prefix")
+                .doesNotContain("Warning");
+        assertThat(review(last, grantOfAllKeys("acme", "old"))).contains("Warning: A client without a prefix");
     }
 
     @Test

@@ -91,9 +91,8 @@ class ProposalStatusTest {
         assertThat(orgs.fail("cedar", "params set statusIntervalMillis=251 --propose", orgs.newMail()))
                 .contains(warning, "--accept-risks");
         assertThat(orgs.fail("delta", "proposal submit", tune, earlyApproval)).contains(warning, "--accept-risks");
-        assertThat(orgs.attempt("cedar", "member cancel --propose", orgs.newMail())
-                        .err())
-                .contains(warning, "Wrote")
+        assertThat(orgs.run("cedar", "member cancel --propose", orgs.newMail()))
+                .contains(warning)
                 .doesNotContain("Warning");
         assertThat(orgs.attempt("delta", "proposal submit --accept-risks", tune, earlyApproval)
                         .err())

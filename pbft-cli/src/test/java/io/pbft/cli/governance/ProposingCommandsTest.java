@@ -2,7 +2,6 @@ package io.pbft.cli.governance;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.pbft.cli.CommandRun;
 import io.pbft.cli.PbftProcess;
 import io.pbft.cli.Replicas;
 import io.pbft.cli.cluster.ClusterDirectory;
@@ -139,8 +138,6 @@ class ProposingCommandsTest {
     }
 
     private static String removalWarning() throws Exception {
-        CommandRun run = orgs.attempt("acme", "member remove 1 --accept-risks --dry-run --propose", orgs.newMail());
-        assertThat(run.exit()).as(run.err()).isZero();
-        return run.err();
+        return orgs.run("acme", "member remove 1 --accept-risks --dry-run --propose", orgs.newMail());
     }
 }

@@ -2,11 +2,9 @@ package io.pbft.cli.governance;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.pbft.crypto.Bytes;
+import io.pbft.client.admin.internal.review.StallRisks;
 import io.pbft.protocol.ProtocolParameters;
 import io.pbft.protocol.membership.ParameterValues;
-import io.pbft.replica.server.status.ProbeResult;
-import io.pbft.replica.server.status.StatusCodec;
 import io.pbft.simulator.SimOptions;
 import io.pbft.simulator.SimResult;
 import io.pbft.simulator.Simulation;
@@ -51,31 +49,6 @@ class StallRisksTest {
                 .singleElement()
                 .asString()
                 .contains("cannot be repaired", "at least 2");
-    }
-
-    @Test
-    void onlyAChangeThatNeedsMoreHeapWarnsAboutTheReplicasThatReportTooLittle() {
-        ProtocolParameters small = ProtocolParameters.NEW_CLUSTER;
-        ProtocolParameters large =
-                small.toBuilder().checkpointInterval(256).window(1_024).build();
-        List<ProbeResult> reports = List.of(
-                reporting(0, ",'heapBytes':" + (1 << 30)),
-                reporting(1, ",'heapBytes':" + (288 << 20)),
-                reporting(2, ""),
-                ProbeResult.silent(3, ""));
-
-        assertThat(StallRisks.ofHeaps(small, large, () -> reports))
-                .singleElement()
-                .asString()
-                .contains("Replica 1", "288 MiB of heap", "-Xmx");
-        assertThat(StallRisks.ofHeaps(large, large, () -> reports)).isEmpty();
-    }
-
-    private static ProbeResult reporting(int id, String fields) {
-        String frame = "A12345678{'notReady':'','version':'1','status':{}" + fields + "}";
-        Bytes response = Bytes.utf8(frame.replace('\'', '"'));
-        return ProbeResult.of(
-                id, "", StatusCodec.decodeResponse(response).orElseThrow().report(), 0, 0);
     }
 
     @Test

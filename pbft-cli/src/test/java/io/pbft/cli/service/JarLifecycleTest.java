@@ -24,6 +24,7 @@ import io.pbft.crypto.KeyFiles;
 import io.pbft.protocol.ClusterConfig;
 import io.pbft.protocol.ClusterConfig.ReplicaInfo;
 import io.pbft.protocol.ProtocolParameters;
+import io.pbft.protocol.service.WorkLimits;
 import io.pbft.replica.StateMachine;
 import io.pbft.replica.ledger.LedgerReader;
 import io.pbft.replica.ledger.location.LedgerLocation;
@@ -33,6 +34,7 @@ import io.pbft.replica.server.ReplicaServer;
 import io.pbft.replica.server.ReplicaStatus;
 import io.pbft.replica.server.ServerOptions;
 import io.pbft.replica.server.net.FreePorts;
+import io.pbft.replica.service.PinnedJar;
 import io.pbft.support.Exit;
 import io.pbft.support.text.Json;
 import java.io.IOException;
@@ -128,7 +130,7 @@ class JarLifecycleTest {
         certify(a);
         replicas.stop(2);
         assertThat(call()).isEqualTo("two");
-        assertReviewWarnsOfAnOmittedPrice(a);
+        assertNextVersionKeepsThePrice(a);
         assertThat(submit(propose("service", "retire", "echo")).exit()).isZero();
         assertThat(call()).startsWith("the service echo was retired, or a repair has suspended it");
         assertThat(run("proposal", "status", "--dir", a, proposal)).startsWith("accepted");
@@ -155,7 +157,7 @@ class JarLifecycleTest {
                                 doubtful,
                                 "--propose",
                                 temp.resolve("native.proposal"))
-                        .err())
+                        .out())
                 .contains("Note: native.jar: libfast.so: native code");
     }
 
@@ -329,10 +331,9 @@ class JarLifecycleTest {
         assertThat(refused.err()).contains("feature level 7", "Omit the option");
     }
 
-    private void assertReviewWarnsOfAnOmittedPrice(Path dir) throws IOException {
-        Path proposal =
-                propose("service", "activate", TestJars.pinned(temp.resolve("third"), 3, "three"), "--accept-risks");
-        assertThat(run("proposal", "show", "--dir", dir, proposal)).contains("--min-steps");
+    private void assertNextVersionKeepsThePrice(Path dir) throws IOException {
+        Path proposal = propose("service", "activate", TestJars.pinned(temp.resolve("third"), 3, "three"));
+        assertThat(run("proposal", "show", "--dir", dir, proposal)).contains("at least 65536 steps");
     }
 
     private void assertLearnerWaitsFor(Path jar, Path dir) throws IOException {
@@ -370,8 +371,14 @@ class JarLifecycleTest {
                 status -> status.services().active().stream()
                         .anyMatch(service -> service.name().equals("echo")));
         Path next = TestJars.pinned(jars(0), 2, "two");
-        assertThat(CommandRun.of("service", "activate", "--dir", dir, next).err())
-                .contains("pass --max-depth 900", "Nothing was changed");
+        assertThat(CommandRun.of("service", "activate", "--dir", dir, next, "--max-steps", 2_000_000)
+                        .err())
+                .contains("from 10000000 to 2000000", "Nothing was changed")
+                .doesNotContain("--max-depth");
+        try (AdminClient admin = AdminClient.fromDirectory(dir)) {
+            assertThat(admin.jarActivation(PinnedJar.read(next).version()).limits())
+                    .contains(new WorkLimits(WorkLimits.DEFAULT.steps(), 900));
+        }
         String pinned = CommandRun.of("upgrade", "activate", "--dir", dir, "--service", "echo=2")
                 .err();
         replicas.stop(3);

@@ -18,8 +18,6 @@ import io.pbft.replica.service.Services;
 import io.pbft.replica.service.TypedService;
 import io.pbft.support.CliException;
 import java.io.IOException;
-import java.io.PrintWriter;
-import java.io.StringWriter;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.Optional;
@@ -81,10 +79,10 @@ class JarLinksTest {
     void reviewRefusesTheJarOfAGenesis() throws IOException {
         Path jar = jarWith("Object f() { return JarHost.get(); }");
 
-        assertThatThrownBy(() -> JarScan.review(jar, 7, new PrintWriter(new StringWriter())))
+        assertThatThrownBy(() -> JarScan.review(jar, 7))
                 .isInstanceOf(CliException.class)
                 .hasMessageContaining("io.pbft.replica.service.JarHost");
-        assertThat(JarScan.review(jar, 6, new PrintWriter(new StringWriter()))).isEmpty();
+        assertThat(JarScan.review(jar, 6).risks()).isEmpty();
     }
 
     public record Ask() implements Query<String> {}

@@ -32,7 +32,6 @@ import io.pbft.protocol.repair.OutcomeHistory;
 import io.pbft.protocol.repair.Repair;
 import io.pbft.protocol.repair.RepairFile;
 import io.pbft.protocol.service.Service;
-import io.pbft.protocol.service.WorkLimits;
 import io.pbft.replica.core.admin.RepairRules;
 import io.pbft.replica.core.replicated.SystemEntry;
 import io.pbft.replica.driver.ReplayDriver;
@@ -364,7 +363,7 @@ class RepairCommandTest {
                 AdminConnection admin = new AdminConnection(cluster, keys, ClientConfig.DEADLINE)) {
             client.submit(TestJars.CALL).join();
             JarManager changes = new JarManager(admin);
-            var change = changes.activation(ServiceFiles.readPinned(nextJar).version(), WorkLimits.DEFAULT);
+            var change = changes.activation(ServiceFiles.readPinned(nextJar).version());
             var unused = CompletableFuture.runAsync(() -> changes.apply(change.withoutConfirmation(), false));
             awaitHeldOutcomes();
             var unusedReply = client.submit(TestJars.CALL);

@@ -254,7 +254,7 @@ class WorkLimitsTest {
     @Test
     void activationOfAJarWithNewApiNamesLimitsAndSoFailsBelowLevel4() {
         assertThat(first.firstUseOfNewApi()).isPresent();
-        Optional<WorkLimits> limits = new WorkLimitOptions().forJar(first);
+        Optional<WorkLimits> limits = new WorkLimitOptions().forJar(first, Optional.empty());
         assertThat(text(newReplica(3).activate(first.version(), limits))).contains("need feature level 4");
     }
 

@@ -5,7 +5,6 @@ import static io.pbft.client.admin.internal.SignedChanges.NO_OWNER;
 import io.pbft.client.ClientConfig;
 import io.pbft.client.admin.internal.AdminConnection;
 import io.pbft.client.admin.internal.CharterAdoption;
-import io.pbft.client.admin.internal.DataRisks;
 import io.pbft.client.admin.internal.FreeText;
 import io.pbft.client.admin.internal.GrantQueries;
 import io.pbft.client.admin.internal.JarManager;
@@ -14,10 +13,11 @@ import io.pbft.client.admin.internal.PendingPlan;
 import io.pbft.client.admin.internal.ProposalStatusQuery;
 import io.pbft.client.admin.internal.Proposals;
 import io.pbft.client.admin.internal.Reconfiguration;
-import io.pbft.client.admin.internal.ReservationQueries;
 import io.pbft.client.admin.internal.ServiceActivation;
 import io.pbft.client.admin.internal.SettingsChanges;
 import io.pbft.client.admin.internal.SignedChanges;
+import io.pbft.client.admin.internal.SnapshotReader;
+import io.pbft.client.admin.internal.review.Review;
 import io.pbft.crypto.Bytes;
 import io.pbft.crypto.Ed25519;
 import io.pbft.crypto.KeyFiles;
@@ -36,25 +36,21 @@ import io.pbft.protocol.governance.GrantStatus;
 import io.pbft.protocol.governance.LedgerBudget;
 import io.pbft.protocol.governance.Organization;
 import io.pbft.protocol.governance.Proposal;
-import io.pbft.protocol.membership.AdminResult;
 import io.pbft.protocol.membership.Change.Approval;
 import io.pbft.protocol.membership.ParameterValues;
 import io.pbft.protocol.membership.Plan;
 import io.pbft.protocol.service.JarVersion;
-import io.pbft.protocol.service.WorkLimits;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
 import java.util.Optional;
-import java.util.function.Consumer;
 import java.util.function.Function;
-import java.util.function.Supplier;
 import java.util.stream.IntStream;
 import org.jetbrains.annotations.ApiStatus;
 
 /**
  * Changes a running cluster. Like the {@code pbft} command, it rejects invalid changes, and refuses those that could lose data
- * unless you {@linkplain #acceptingRisks accept that risk}. It does not check the command's risks to availability and access,
+ * unless you {@linkplain #acceptingRisks accept that risk}. It ignores the risks to availability and access,
  * such as a timeout that can stall the cluster, so try such a change with {@code --dry-run} first.
  *
  * <pre>{@code
@@ -130,6 +126,7 @@ public final class AdminClient implements AutoCloseable {
      * <ul>
      *   <li>the removal of a member, unless f + 1 remaining replicas report a complete ledger
      *   <li>a service's first jar at feature level 6, which can make its rows unreadable
+     *   <li>feature level 7, if it enforces permissions that an embedded service has ignored
      *   <li>a proposal that turns off the confirmation of a jar's outcomes
      * </ul>
      */
@@ -210,7 +207,7 @@ public final class AdminClient implements AutoCloseable {
 
     /**
      * Adds a service or upgrades it to its next version, and waits for the migration. This cannot be undone. Every replica
-     * must be reachable and hold the jar.
+     * must be reachable and hold the jar. The new version keeps the work limits and the minimum price of the active one.
      */
     public void activateJar(JarVersion jar) {
         apply(_ -> List.of(jarActivation(jar)));
@@ -392,20 +389,6 @@ public final class AdminClient implements AutoCloseable {
         return new JarManager(connection).activation(jar);
     }
 
-    /** Internal. Returns the feature level that f + 1 replicas report. */
-    @ApiStatus.Internal
-    @SuppressWarnings("exports")
-    public int featureLevel() {
-        return new JarManager(connection).featureLevel();
-    }
-
-    /** Returns the action that activates a jar with its own limits, which need feature level 4. */
-    @ApiStatus.Internal
-    @SuppressWarnings("exports")
-    public Action.ChangeJar jarActivation(JarVersion jar, WorkLimits limits) {
-        return new JarManager(connection).activation(jar, limits);
-    }
-
     /** Returns the action for {@link #retireService}. */
     @ApiStatus.Internal
     @SuppressWarnings("exports")
@@ -421,7 +404,7 @@ public final class AdminClient implements AutoCloseable {
     @ApiStatus.Internal
     @SuppressWarnings("exports")
     public ProposalResult submit(Proposal proposal, List<Approval> approvals) {
-        requireAccepted(() -> new DataRisks(connection).of(proposal.actions()));
+        review(proposal.actions());
         return new Proposals(connection).submit(proposal, approvals);
     }
 
@@ -439,18 +422,11 @@ public final class AdminClient implements AutoCloseable {
         return newReconfiguration().pendingPlan().flatMap(PendingPlan::proposal);
     }
 
-    /** Internal. Returns the risks of removing replicas, and passes the incomplete ledgers to {@code notes}. */
+    /** Internal. Returns the connection, which closes with this client. */
     @ApiStatus.Internal
     @SuppressWarnings("exports")
-    public List<String> removalRisks(ClusterConfig cluster, List<Integer> leaving, Consumer<String> notes) {
-        return new DataRisks(connection).ofRemoval(cluster, leaving, notes);
-    }
-
-    /** Internal. Returns the risks of the feature level that a proposal activates. */
-    @ApiStatus.Internal
-    @SuppressWarnings("exports")
-    public List<String> activationRisks(Proposal proposal) {
-        return new DataRisks(connection).ofActivations(proposal);
+    public AdminConnection connection() {
+        return connection;
     }
 
     /** Reviews the actions, and submits them with the administrators' signatures. */
@@ -462,31 +438,21 @@ public final class AdminClient implements AutoCloseable {
         } catch (IllegalArgumentException e) {
             throw new AdminException(AdminException.Reason.INVALID_REQUEST, String.valueOf(e.getMessage()), e);
         }
-        requireAccepted(() -> new DataRisks(connection).of(actions));
+        review(actions);
         return new SignedChanges(
                         connection, new Reconfiguration.Listener() {}, new SignedChanges.NodeFiles() {}, text, false)
                 .submit(actions);
     }
 
-    private void requireAccepted(Supplier<List<String>> check) {
-        List<String> risks = acceptsRisks ? List.of() : check.get();
-        if (!risks.isEmpty()) {
-            throw new AdminException(
-                    AdminException.Reason.RISK_NOT_ACCEPTED,
-                    String.join(" ", risks) + " Nothing was changed. To accept the risk, repeat the call on"
-                            + " AdminClient.acceptingRisks().");
+    private void review(List<Action> actions) {
+        if (!acceptsRisks) {
+            Review.of(actions, SnapshotReader.read(connection, actions), List.of())
+                    .requireNoRiskToData();
         }
     }
 
     private Reconfiguration newReconfiguration() {
         return new Reconfiguration(connection, new Reconfiguration.Listener() {});
-    }
-
-    /** Internal. Returns the identities and used keys, or empty below feature level 4. */
-    @ApiStatus.Internal
-    @SuppressWarnings("exports")
-    public Optional<AdminResult.Reservations> reservations() {
-        return new ReservationQueries(connection).read();
     }
 
     @Override

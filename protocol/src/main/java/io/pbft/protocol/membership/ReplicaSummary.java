@@ -20,9 +20,16 @@ import java.util.TreeMap;
  * @param services the installed versions of each versioned service, by name
  * @param serviceReport the active services, and the pinned jars that the replica holds
  * @param ledger the state of its ledger, if it reports one
+ * @param heapBytes the maximum size of its Java heap, or 0 if it reports none
+ * @param nextKey the public half of its {@code key.next.pem} in hexadecimal, or an empty string
  */
 public record ReplicaSummary(
-        boolean serving, Map<String, List<Integer>> services, ServiceReport serviceReport, Optional<Ledger> ledger) {
+        boolean serving,
+        Map<String, List<Integer>> services,
+        ServiceReport serviceReport,
+        Optional<Ledger> ledger,
+        long heapBytes,
+        String nextKey) {
     private static final byte QUERY_CODE = 64;
     private static final byte REPLY_CODE = 65;
     private static final int HEADER_BYTES = 1 + Long.BYTES;
@@ -37,9 +44,9 @@ public record ReplicaSummary(
         services = Collections.unmodifiableMap(new TreeMap<>(services));
     }
 
-    /** Creates a summary without a ledger. */
+    /** Creates a summary with only the services. */
     public ReplicaSummary(boolean serving, Map<String, List<Integer>> services, ServiceReport serviceReport) {
-        this(serving, services, serviceReport, Optional.empty());
+        this(serving, services, serviceReport, Optional.empty(), 0, "");
     }
 
     /** Encodes a status query. */
@@ -79,7 +86,13 @@ public record ReplicaSummary(
                         counts.path("missingEntries").asLong(),
                         counts.path("missingProofs").asLong(),
                         counts.path("prunedEntries").asLong()));
-        return Optional.of(new ReplicaSummary(serving, services(reply.path("versions")), report, ledger));
+        return Optional.of(new ReplicaSummary(
+                serving,
+                services(reply.path("versions")),
+                report,
+                ledger,
+                reply.path("heapBytes").asLong(),
+                reply.path("nextKey").asText("")));
     }
 
     private static Map<String, List<Integer>> services(JsonNode versions) {

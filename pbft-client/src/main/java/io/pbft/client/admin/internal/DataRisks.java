@@ -2,23 +2,16 @@ package io.pbft.client.admin.internal;
 
 import io.pbft.protocol.ClusterConfig;
 import io.pbft.protocol.Rights;
-import io.pbft.protocol.governance.Action;
-import io.pbft.protocol.governance.Proposal;
 import io.pbft.protocol.membership.Feature;
 import io.pbft.protocol.membership.FeatureLevel;
-import io.pbft.protocol.membership.JarRules;
 import io.pbft.protocol.membership.Registration;
 import io.pbft.protocol.membership.ReplicaSummary;
 import io.pbft.protocol.membership.ServiceReport;
-import io.pbft.protocol.membership.ServiceReport.Entry;
-import io.pbft.protocol.service.rules.JarBehavior;
 import java.time.Duration;
-import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
-import java.util.OptionalInt;
 import java.util.function.Consumer;
 import java.util.function.Function;
 import java.util.stream.Collectors;
@@ -35,31 +28,6 @@ public final class DataRisks {
 
     public DataRisks(AdminConnection connection) {
         this.connection = connection;
-    }
-
-    /** Returns the risks of some actions. It queries the cluster only for the actions that can have one. */
-    public List<String> of(List<Action> actions) {
-        List<String> risks = new ArrayList<>();
-        for (Action action : actions) {
-            if (action instanceof Action.ChangeJar change) {
-                risks.addAll(ofActivation(new JarManager(connection), change));
-            } else if (action instanceof Action.ActivateService activate) {
-                risks.addAll(ofActivation(activate.service(), activate.toVersion()));
-            }
-        }
-        if (actions.stream()
-                .anyMatch(action -> action instanceof Action.RemoveReplica || action instanceof Action.Expel)) {
-            ClusterConfig cluster = connection.activeConfig(connection.eraStatus());
-            risks.addAll(ofRemoval(cluster, leaving(cluster, actions), note -> {}));
-        }
-        return risks;
-    }
-
-    /** Returns the risks of the versions and feature levels that a proposal activates. */
-    public List<String> ofActivations(Proposal proposal) {
-        return proposal.actions().get(0) instanceof Action.ActivateService activate
-                ? ofActivation(activate.service(), activate.toVersion())
-                : List.of();
     }
 
     /** Returns a risk if a new feature level starts to enforce permissions that a service may have ignored or interpreted. */
@@ -87,19 +55,6 @@ public final class DataRisks {
                         + " operations of the restricted clients " + restricted
                         + " may start to fail. If a service interprets the permissions itself, first let it"
                         + " override StateMachine.checksPermissions on all replicas.");
-    }
-
-    /** Returns the IDs of the replicas that a proposal removes. */
-    public static List<Integer> leaving(ClusterConfig cluster, List<Action> actions) {
-        List<Integer> leaving = new ArrayList<>();
-        for (Action action : actions) {
-            if (action instanceof Action.RemoveReplica removal) {
-                leaving.add(removal.id());
-            } else if (action instanceof Action.Expel expulsion) {
-                cluster.charter().organization(expulsion.name()).ifPresent(owner -> leaving.addAll(owner.replicas()));
-            }
-        }
-        return leaving;
     }
 
     /**
@@ -172,38 +127,5 @@ public final class DataRisks {
         return ledger.entries() < position
                 ? Optional.of("is behind, with " + ledger.entries() + " of " + position + " ledger entries")
                 : Optional.empty();
-    }
-
-    /** Returns the risks of a change to a jar, according to the reports that {@code jars} has collected. */
-    public static List<String> ofActivation(JarManager jars, Action.ChangeJar change) {
-        Optional<Entry> active = jars.find(change.next().service());
-        Optional<JarRules> rules = active.flatMap(jars::rules);
-        return ofActivation(
-                change,
-                rules.filter(JarRules::isOptedOut).isPresent(),
-                active.isEmpty()
-                        ? OptionalInt.empty()
-                        : OptionalInt.of(rules.map(JarRules::level).orElse(0)),
-                jars.featureLevel());
-    }
-
-    /** @param replacedLevel the feature level of the replaced version, 0 if it has none, or empty for a new service */
-    public static List<String> ofActivation(
-            Action.ChangeJar change, boolean wasOptedOut, OptionalInt replacedLevel, int clusterLevel) {
-        List<String> risks = new ArrayList<>();
-        if (!change.confirmsOutcomes() && !wasOptedOut) {
-            risks.add("The activation turns the confirmation of outcomes off, so a jar that is not"
-                    + " deterministic can lose acknowledged writes.");
-        }
-        if (!change.next().isRetired()
-                && replacedLevel.isPresent()
-                && !JarBehavior.FIXED_ENVIRONMENT.appliesAt(replacedLevel.getAsInt())
-                && JarBehavior.FIXED_ENVIRONMENT.appliesAt(clusterLevel)) {
-            risks.add("This is the service's first version at feature level 6, so it switches to the"
-                    + " root locale, UTC, UTF-8, StrictMath and insertion order in hash tables. Its indexes are"
-                    + " unavailable until they are rebuilt, and a row whose key changes becomes unreadable."
-                    + " Run 'pbft service try' on a new backup.");
-        }
-        return risks;
     }
 }

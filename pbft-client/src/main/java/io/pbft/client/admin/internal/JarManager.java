@@ -52,11 +52,12 @@ public final class JarManager {
         return services().stream().filter(entry -> entry.name().equals(service)).findFirst();
     }
 
-    Optional<JarRules> rules(Entry service) {
+    private Optional<JarRules> rules(Entry service) {
         return ServiceReport.confirmedRules(
                 reports(), service, activeConfig.quorum().weak());
     }
 
+    /** Returns the action that activates a jar with the work limits and the minimum price of its predecessor. */
     public Action.ChangeJar activation(JarVersion jar) {
         Optional<Entry> active = find(jar.service());
         if (active.isPresent() && active.get().version() + 1 != jar.version()) {
@@ -67,26 +68,16 @@ public final class JarManager {
                             + (active.get().version() + 1)
                             + (jar.version() < active.get().version() ? ", even if it restores earlier handlers" : ""));
         }
-        return change(jar, active);
+        Action.ChangeJar change = change(jar, active);
+        return active.flatMap(this::rules)
+                .filter(rules -> !rules.limits().equals(WorkLimits.DEFAULT) || rules.minSteps() > 0)
+                .map(rules -> new Action.ChangeJar(
+                        jar, change.replaced(), Optional.of(rules.limits()), true, rules.minSteps()))
+                .orElse(change);
     }
 
-    public Action.ChangeJar activation(JarVersion jar, WorkLimits limits) {
-        requireLimitsActive(jar);
-        return activation(jar).withLimits(limits);
-    }
-
-    void requireLimitsActive(JarVersion jar) {
-        if (!Feature.WORK_LIMITS.isActiveAt(featureLevel())) {
-            throw new AdminException(
-                    Reason.INVALID_REQUEST,
-                    "cannot activate " + jar.describe() + ", because it has its own work limits or uses API of release"
-                            + " 0.6.0, and the cluster lacks feature level 4. Upgrade all replicas, and run"
-                            + " 'pbft upgrade activate --service pbft-features=4' first");
-        }
-    }
-
-    /** Returns the change unless it has an option that the cluster's level lacks. */
-    public static Action.ChangeJar requireSupported(Action.ChangeJar change, int level) {
+    /** Fails if the change has an option that the cluster's level lacks. */
+    public static void requireSupported(Action.ChangeJar change, int level) {
         if (!change.confirmsOutcomes() && !Feature.JAR_LEVELS.isActiveAt(level)) {
             throw new AdminException(
                     Reason.INVALID_REQUEST,
@@ -106,7 +97,14 @@ public final class JarManager {
                             + " feature level 6. Upgrade all replicas, and run"
                             + " 'pbft upgrade activate --service pbft-features=6' first");
         }
-        return change;
+        if (change.limits().isPresent() && !Feature.WORK_LIMITS.isActiveAt(level)) {
+            throw new AdminException(
+                    Reason.INVALID_REQUEST,
+                    "cannot activate " + change.next().describe()
+                            + ", because it has its own work limits or uses API of"
+                            + " release 0.6.0, and the cluster lacks feature level 4. Upgrade all replicas, and run"
+                            + " 'pbft upgrade activate --service pbft-features=4' first");
+        }
     }
 
     public Action.ChangeJar retirement(String service) {

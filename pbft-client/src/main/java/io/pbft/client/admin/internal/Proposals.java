@@ -177,7 +177,6 @@ public final class Proposals {
             JarManager changes = new JarManager(connection);
             JarManager.requireSupported(change, changes.featureLevel());
             changes.requireReady(change.next());
-            change.limits().ifPresent(limits -> changes.requireLimitsActive(change.next()));
         }
         if (proposal.actions().get(0) instanceof Action.ActivateService activate) {
             new ServiceActivation(connection, activate.service())

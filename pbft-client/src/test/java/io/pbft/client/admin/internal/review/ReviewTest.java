@@ -1,0 +1,212 @@
+package io.pbft.client.admin.internal.review;
+
+import static io.pbft.client.admin.internal.review.Risk.Kind.AVAILABILITY;
+import static io.pbft.client.admin.internal.review.Risk.Kind.DATA;
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.pbft.client.admin.internal.review.ClusterSnapshot.Client;
+import io.pbft.client.admin.internal.review.ClusterSnapshot.Service;
+import io.pbft.client.testing.TestCluster;
+import io.pbft.crypto.Bytes;
+import io.pbft.crypto.Digest;
+import io.pbft.crypto.PublicKey;
+import io.pbft.protocol.ClientQuota;
+import io.pbft.protocol.ClusterConfig;
+import io.pbft.protocol.ClusterConfig.ReplicaInfo;
+import io.pbft.protocol.ClusterSettings;
+import io.pbft.protocol.ProtocolParameters;
+import io.pbft.protocol.Rights;
+import io.pbft.protocol.governance.Action;
+import io.pbft.protocol.governance.ClientRecord;
+import io.pbft.protocol.membership.FeatureLevel;
+import io.pbft.protocol.membership.JarRules;
+import io.pbft.protocol.membership.ReplicaSummary;
+import io.pbft.protocol.membership.ServiceReport;
+import io.pbft.protocol.service.JarVersion;
+import io.pbft.protocol.service.WorkLimits;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.Set;
+import java.util.TreeMap;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
+
+/** Reviews changes of a cluster that administrators govern. {@code SameRisksTest} covers every action under a charter. */
+class ReviewTest {
+    private static final PublicKey KEY = new PublicKey(Digest.ZERO.toBytes());
+    private static final Action.ChangeJar NEXT_JAR =
+            new Action.ChangeJar(new JarVersion("bank", 2, Digest.of(Bytes.utf8("2"))), Digest.of(Bytes.utf8("1")));
+
+    private final Map<String, Service> services = new TreeMap<>();
+    private final Map<Integer, ReplicaSummary> reports = new TreeMap<>();
+    private ProtocolParameters parameters = ProtocolParameters.NEW_CLUSTER;
+    private List<ScannedJar> jars = List.of();
+
+    /** Client 0 may write all keys, and client 1 has a quota and the prefix a/b/. The state has 3 of at most 2 MiB. */
+    private Review review(Action... actions) {
+        ClusterConfig cluster = new TestCluster(4, "review", parameters).config();
+        ClusterSnapshot snapshot = new ClusterSnapshot(
+                cluster,
+                Optional.of(
+                        List.of(new Client(0, "", "", Rights.ALL, true), new Client(1, "", "", prefix("a/b/"), true))),
+                Optional.of(List.of(new ClientQuota(1, 1_024, 0))),
+                Optional.empty(),
+                Optional.empty(),
+                Optional.empty(),
+                Optional.of(new ClusterSettings(0, 2 << 20, 3 << 20, false, Set.of())),
+                Optional.of(services),
+                Optional.empty(),
+                Optional.of(ReplicaReports.NONE.updated(reports, cluster)));
+        return Review.of(List.of(actions), snapshot, jars);
+    }
+
+    private List<String> risks(Action... actions) {
+        return review(actions).risks().stream().map(Risk::text).toList();
+    }
+
+    private static Rights prefix(String prefix) {
+        return new Rights(false, List.of(Bytes.utf8(prefix)));
+    }
+
+    private void activate(int level, JarRules bank) {
+        services.put(FeatureLevel.SERVICE, new Service(level, false, Optional.empty()));
+        services.put("bank", new Service(1, true, Optional.of(bank)));
+    }
+
+    @ParameterizedTest
+    @CsvSource({"a/, true", "a/b/c, true", "b/, false"})
+    void quotaForTheKeysOfAnotherQuotaIsOnlyANote(String prefix, boolean overlaps) {
+        Review review = review(new Action.AddClient(new ClientRecord(KEY, "", "any", prefix(prefix)), 1_024));
+
+        assertThat(review.risks()).isEmpty();
+        assertThat(review.notes().toString().contains("Client 1 also has a quota"))
+                .isEqualTo(overlaps);
+    }
+
+    @Test
+    void onlyTheFirstQuotaOfAClientGetsTheNoteAboutSharedKeys() {
+        assertThat(review(new Action.SetQuota(0, 1_024)).notes())
+                .singleElement()
+                .asString()
+                .contains("Client 1 also");
+        assertThat(review(new Action.SetQuota(1, 2_048)).notes()).isEmpty();
+    }
+
+    @Test
+    void clientWithoutAPrefixIsNoRiskWithoutOrganizations() {
+        assertThat(risks(new Action.AddClient(new ClientRecord(KEY, "", "any", Rights.ALL), 0)))
+                .isEmpty();
+    }
+
+    @Test
+    void newLimitThatStopsWritesIsARisk() {
+        assertThat(risks(limit(20))).singleElement().asString().contains("Check the unit");
+        assertThat(risks(limit(1 << 20))).singleElement().asString().contains("already in use");
+        assertThat(List.of(limit(2 << 20), limit(4 << 20), limit(0)))
+                .allSatisfy(change -> assertThat(risks(change)).isEmpty());
+    }
+
+    private static Action limit(long bytes) {
+        return new Action.ChangeSettings(0, bytes, Set.of());
+    }
+
+    @Test
+    void wildcardAddressOfAMemberIsARisk() {
+        Action addition = new Action.AddReplica("any", new ReplicaInfo(4, "0.0.0.0", 7000, KEY));
+
+        assertThat(List.of(
+                        risks(new Action.MoveReplica(3, "0.0.0.0", 7000)),
+                        risks(addition),
+                        risks(new Action.RemoveReplica(3), addition)))
+                .allSatisfy(
+                        risks -> assertThat(risks).singleElement().asString().contains("0.0.0.0:7000 is a wildcard"));
+        assertThat(risks(new Action.MoveReplica(3, "127.0.0.1", 7000))).isEmpty();
+    }
+
+    @Test
+    void riskThatWasAcceptedEarlierDoesNotBlockAnUnrelatedChange() {
+        parameters = parameters.toBuilder().clockSkewMillis(30).build();
+
+        assertThat(risks(new Action.SetParameter("sessionWindow", 8_192))).isEmpty();
+        assertThat(risks(new Action.SetParameter("clockSkewMillis", 20))).hasSize(1);
+    }
+
+    @Test
+    void actionThatCannotBeAppliedHasNoRisk() {
+        assertThat(risks(
+                        new Action.SetParameter("window", 0),
+                        new Action.SetParameter("unknown", 1),
+                        new Action.SetQuota(9, 1)))
+                .isEmpty();
+    }
+
+    @Test
+    void onlyAChangeThatNeedsMoreHeapWarnsAboutTheReplicasThatReportTooLittle() {
+        for (long heapBytes : new long[] {1 << 30, 288 << 20, 0}) {
+            reports.put(
+                    reports.size(),
+                    new ReplicaSummary(true, Map.of(), ServiceReport.NONE, Optional.empty(), heapBytes, ""));
+        }
+        Action[] change = {new Action.SetParameter("checkpointInterval", 256), new Action.SetParameter("window", 1_024)
+        };
+
+        assertThat(risks(change)).singleElement().asString().contains("Replica 1", "288 MiB of heap", "-Xmx");
+        parameters =
+                parameters.toBuilder().checkpointInterval(256).window(1_024).build();
+        assertThat(risks(change)).isEmpty();
+    }
+
+    @Test
+    void lowerLimitIsReportedTogetherWithTheFindingsInTheJar() {
+        activate(7, JarRules.newest(new WorkLimits(50_000_000, 100)));
+        jars = List.of(new ScannedJar(List.of("reads the clock"), List.of("native code")));
+
+        Review review = review(NEXT_JAR);
+
+        assertThat(review.risks()).extracting(Risk::kind).containsExactly(AVAILABILITY, DATA);
+        assertThat(review.risks().toString()).contains("from 50000000 to 10000000", "reads the clock");
+        assertThat(review.notes().toString()).contains("from 100 to 500", "native code");
+    }
+
+    @Test
+    void changeOfTheConfirmationIsARiskUnlessItIsTheFirst() {
+        activate(5, new JarRules(WorkLimits.DEFAULT, 5, false));
+        assertThat(risks(NEXT_JAR)).singleElement().asString().contains("--no-confirm-outcomes");
+        assertThat(risks(NEXT_JAR.withoutConfirmation())).isEmpty();
+
+        activate(5, JarRules.atLevel(4, WorkLimits.DEFAULT));
+        assertThat(risks(NEXT_JAR)).isEmpty();
+        assertThat(risks(NEXT_JAR.withoutConfirmation()))
+                .singleElement()
+                .asString()
+                .contains("lose acknowledged writes");
+    }
+
+    @Test
+    void unknownLimitsHideNoOtherRisk() {
+        services.put(FeatureLevel.SERVICE, new Service(5, false, Optional.empty()));
+
+        assertThat(risks(NEXT_JAR.withoutConfirmation()).toString())
+                .contains("pbft config", "lose acknowledged writes");
+    }
+
+    @Test
+    void lowerStepLimitIsOnlyANoteIfItComesWithAPrice() {
+        activate(7, JarRules.newest(WorkLimits.DEFAULT));
+        Action.ChangeJar lower = NEXT_JAR.withLimits(new WorkLimits(1_000_000, WorkLimits.DEFAULT.depth()));
+
+        assertThat(risks(lower)).hasSize(1);
+        assertThat(risks(lower.withMinSteps(65_536))).isEmpty();
+        assertThat(review(lower.withMinSteps(65_536)).notes().toString()).contains("from 10000000 to 1000000");
+    }
+
+    @Test
+    void removalOfTheMinimumPriceIsARisk() {
+        activate(6, new JarRules(WorkLimits.DEFAULT, 6, true, 65_536));
+
+        assertThat(risks(NEXT_JAR)).singleElement().asString().contains("--min-steps");
+        assertThat(risks(NEXT_JAR.withMinSteps(65_536))).isEmpty();
+    }
+}
