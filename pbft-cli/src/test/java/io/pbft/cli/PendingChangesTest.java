@@ -207,6 +207,20 @@ class PendingChangesTest {
         run(operator, "key", "rotate", "replica-2", "--public-key", key, "--dry-run");
     }
 
+    /** The copy of a running replica's directory seems to be in use, but the replica cannot open a key in it. */
+    @Test
+    void respondingReplicaMustConfirmAPlainKeyThatWasGeneratedHere() throws IOException {
+        Files.copy(temp.resolve("machine-4/replica-4/admin.json"), operator.resolve("replica-4/admin.json"));
+        JsonNode before = config().path("replicas");
+
+        CommandRun rotation = attempt(operator, "key", "rotate", "replica-4");
+        Files.delete(operator.resolve("replica-4/admin.json"));
+
+        assertThat(rotation.exit()).isEqualTo(Exit.NEGATIVE_RESULT);
+        assertThat(rotation.err()).contains("does not report this key", "--force");
+        assertThat(config().path("replicas")).isEqualTo(before);
+    }
+
     @Test
     void dryRunFailsLikeTheRealCommand() {
         String used = config().at("/replicas/0/publicKey").asText();

@@ -48,6 +48,8 @@ public final class DurableFiles {
     /** Matches the temporary file of any target, because a target with a date in its name is never written again. */
     private static final Pattern TEMPORARY_NAME = Pattern.compile(".+\\.[0-9a-f-]{36}\\.new");
 
+    private static final Adjustment NO_ADJUSTMENT = _ -> {};
+
     private DurableFiles() {}
 
     private interface Action {
@@ -58,6 +60,11 @@ public final class DurableFiles {
     public interface Content {
         /** Writes to a buffered stream, which must stay open. */
         void writeTo(OutputStream out) throws IOException;
+    }
+
+    /** Changes the attributes of a new file, such as its owner, while it still has its temporary name. */
+    public interface Adjustment {
+        void applyTo(Path temporary) throws IOException;
     }
 
     /** Returns {@link #OWNER_ONLY}, or nothing if the file system has no modes, as on Windows. */
@@ -74,22 +81,28 @@ public final class DurableFiles {
 
     /** Creates or replaces {@code file} atomically. A symbolic link is replaced, not followed. */
     public static void replace(Path file, byte[] content, FileAttribute<?>... attributes) throws IOException {
-        uninterruptibly(() -> write(file, out -> out.write(content), true, attributes));
+        uninterruptibly(() -> write(file, out -> out.write(content), NO_ADJUSTMENT, true, attributes));
     }
 
     /** Creates or replaces {@code file} atomically. If {@code content} fails, the file is unchanged. */
     public static void replace(Path file, Content content, FileAttribute<?>... attributes) throws IOException {
-        write(file, content, true, attributes);
+        write(file, content, NO_ADJUSTMENT, true, attributes);
     }
 
     /** Creates {@code file} atomically, or throws {@link FileAlreadyExistsException}. */
     public static void create(Path file, byte[] content, FileAttribute<?>... attributes) throws IOException {
-        uninterruptibly(() -> write(file, out -> out.write(content), false, attributes));
+        create(file, content, NO_ADJUSTMENT, attributes);
+    }
+
+    /** Creates {@code file} atomically together with the adjustment, or throws {@link FileAlreadyExistsException}. */
+    public static void create(Path file, byte[] content, Adjustment adjustment, FileAttribute<?>... attributes)
+            throws IOException {
+        uninterruptibly(() -> write(file, out -> out.write(content), adjustment, false, attributes));
     }
 
     /** Creates {@code file} atomically, or throws {@link FileAlreadyExistsException} after writing the content. */
     public static void create(Path file, Content content, FileAttribute<?>... attributes) throws IOException {
-        write(file, content, false, attributes);
+        write(file, content, NO_ADJUSTMENT, false, attributes);
     }
 
     /**
@@ -188,7 +201,8 @@ public final class DurableFiles {
         }
     }
 
-    private static void write(Path file, Content content, boolean replace, FileAttribute<?>[] attributes)
+    private static void write(
+            Path file, Content content, Adjustment adjustment, boolean replace, FileAttribute<?>[] attributes)
             throws IOException {
         deleteAbandoned(file);
         Path temporary = file.resolveSibling(file.getFileName() + "." + UUID.randomUUID() + ".new");
@@ -199,6 +213,7 @@ public final class DurableFiles {
                 OutputStream out = new BufferedOutputStream(Channels.newOutputStream(channel));
                 content.writeTo(out);
                 out.flush();
+                adjustment.applyTo(temporary);
                 channel.force(true);
             }
             if (replace) {

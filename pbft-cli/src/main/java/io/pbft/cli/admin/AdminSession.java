@@ -1,7 +1,9 @@
 package io.pbft.cli.admin;
 
 import io.pbft.cli.cluster.ClusterDirectory;
+import io.pbft.cli.cluster.KeyReplacement;
 import io.pbft.cli.cluster.StatusResult;
+import io.pbft.cli.cluster.UnassignedKeyStore;
 import io.pbft.cli.probe.ClusterProbe;
 import io.pbft.client.PbftClient;
 import io.pbft.client.PbftException;
@@ -15,7 +17,6 @@ import io.pbft.crypto.Bytes;
 import io.pbft.crypto.Ed25519;
 import io.pbft.crypto.KeyFiles;
 import io.pbft.crypto.PublicKey;
-import io.pbft.crypto.io.DurableFiles;
 import io.pbft.protocol.Administrators;
 import io.pbft.protocol.ClusterConfig;
 import io.pbft.protocol.membership.AdminResult;
@@ -24,7 +25,6 @@ import io.pbft.protocol.membership.ServiceChange;
 import io.pbft.replica.server.status.ProbeResult;
 import io.pbft.support.CliException;
 import io.pbft.support.cluster.ClientKey;
-import java.io.IOException;
 import java.io.PrintWriter;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -90,15 +90,16 @@ public final class AdminSession extends AdminConnection implements KeyRotation.S
      * the key file.
      */
     static void finishInterruptedRotation(ClusterDirectory directory, Path keyFile) {
-        Path next = keyFile.resolveSibling(KeyRotation.NEXT_KEY_FILE_NAME);
+        KeyReplacement replacement = KeyReplacement.of(keyFile);
+        Path next = replacement.next();
         ClusterConfig cluster = directory.readNewestConfig();
         if (!Files.exists(next)
                 || !Files.exists(keyFile)
                 || !cluster.administrators().exist()) {
             return;
         }
-        PublicKey before = new Ed25519().signer(KeyFiles.readPrivate(keyFile)).publicKey();
-        PublicKey after = new Ed25519().signer(KeyFiles.readPrivate(next)).publicKey();
+        PublicKey before = UnassignedKeyStore.publicKeyOf(keyFile);
+        PublicKey after = UnassignedKeyStore.publicKeyOf(next);
         List<PublicKey> keys = new ArrayList<>(cluster.administrators().keys());
         keys.replaceAll(key -> key.equals(before) ? after : key);
         ClusterConfig changed = new ClusterConfig(
@@ -113,12 +114,11 @@ public final class AdminSession extends AdminConnection implements KeyRotation.S
         }
         try (AdminSession session = connect(directory, changed, List.of(next), NEXT_KEY_TIMEOUT)) {
             session.updateClusterJson(session.readRegistry());
-            DurableFiles.rename(next, keyFile);
         } catch (CliException | AdminException e) {
             // The replicas did not accept the pending key, so keep the current key.
-        } catch (IOException e) {
-            throw CliException.usage("cannot replace " + keyFile + " with " + next + ": " + e, e);
+            return;
         }
+        replacement.complete();
     }
 
     @Override

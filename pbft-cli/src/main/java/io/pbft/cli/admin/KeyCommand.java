@@ -4,6 +4,7 @@ import com.fasterxml.jackson.databind.node.ArrayNode;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import io.pbft.cli.cluster.ClusterDirOption;
 import io.pbft.cli.cluster.ClusterDirectory;
+import io.pbft.cli.cluster.KeyReplacement;
 import io.pbft.cli.cluster.PublicKeyConverter;
 import io.pbft.cli.cluster.UnassignedKeyStore;
 import io.pbft.cli.governance.OrganizationDirectory;
@@ -122,7 +123,7 @@ public final class KeyCommand extends CommandGroup {
                         + " does not exist. Run this on the replica's machine, or omit the name for a new replica"
                         + " or a lost key");
             }
-            return ReplicaKeyRotation.generateNextKey(replica);
+            return KeyReplacement.of(replica).prepare();
         }
 
         private PublicKey generateUnassignedKey() {

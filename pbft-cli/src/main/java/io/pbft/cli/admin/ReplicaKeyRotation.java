@@ -1,30 +1,24 @@
 package io.pbft.cli.admin;
 
 import io.pbft.cli.cluster.ClusterDirectory;
+import io.pbft.cli.cluster.KeyReplacement;
 import io.pbft.cli.cluster.StatusResult;
 import io.pbft.client.admin.internal.Reconfiguration;
-import io.pbft.crypto.Ed25519;
 import io.pbft.crypto.KeyFiles;
-import io.pbft.crypto.ProcessPassphrase;
 import io.pbft.crypto.PublicKey;
 import io.pbft.protocol.ClusterConfig.ReplicaInfo;
 import io.pbft.replica.server.ReplicaFolder;
-import io.pbft.replica.server.files.DurableFile;
 import io.pbft.replica.server.status.HealthReport;
 import io.pbft.replica.server.status.ProbeResult;
 import io.pbft.support.CliException;
-import io.pbft.support.text.Phrases;
-import java.io.IOException;
 import java.io.PrintWriter;
 import java.nio.file.Files;
-import java.nio.file.Path;
-import java.security.SecureRandom;
 import java.util.List;
 import java.util.Optional;
 
 /**
  * Rotates a replica's key. The replica switches to {@code key.next.pem} when the next era begins and stops if that file
- * does not hold the registered key, so the rotation first checks that the key is in the directory the replica uses.
+ * does not hold the registered key, so the replica must first confirm that it can open the key.
  */
 final class ReplicaKeyRotation {
     private final ClusterDirectory clusterDirectory;
@@ -40,29 +34,6 @@ final class ReplicaKeyRotation {
     }
 
     /**
-     * Generates the next key with the passphrase of the current one. Never replaces an existing next key, because a rotation
-     * to it may already be in flight.
-     */
-    static PublicKey generateNextKey(ReplicaFolder replica) {
-        if (!Files.exists(replica.nextKey())) {
-            KeyFiles.writePrivate(
-                    replica.nextKey(), Ed25519.newPrivateKey(new SecureRandom()), KeyFiles.passphraseOf(replica.key()));
-            if (Files.isDirectory(replica.state()) && belongsToRoot(replica.nextKey())) {
-                DurableFile.copyOwner(replica.state(), replica.nextKey());
-            }
-        }
-        return KeyRotation.readNextKey(replica.key(), replica.nextKey());
-    }
-
-    private static boolean belongsToRoot(Path file) {
-        try {
-            return Files.getAttribute(file, "unix:uid").equals(0);
-        } catch (IOException e) {
-            throw CliException.usage("cannot read the owner of " + file + ": " + Phrases.describeFileError(e), e);
-        }
-    }
-
-    /**
      * @param suppliedKey the key that the replica's machine generated; if empty, the key is generated here
      * @return the number of the resulting configuration, or 0 for a dry run
      */
@@ -72,24 +43,13 @@ final class ReplicaKeyRotation {
             // A repeated command: the earlier attempt took effect.
             return dryRun ? 0 : session.readRegistry().configurationNumber();
         }
-        ReplicaFolder local = ReplicaFolder.of(clusterDirectory.path(), replicaId);
-        if (suppliedKey.isEmpty()) {
-            requireRunsFromHere(local, force);
-            requireNoNewPassphrase(local);
-        } else {
+        if (suppliedKey.isPresent()) {
             session.requireUnusedKey(suppliedKey.get(), session.readRegistry());
             if (!force) {
                 requireReplicaHasKey(suppliedKey.get());
             }
         }
-        PublicKey key =
-                suppliedKey.orElseGet(() -> dryRun ? ClusterDirectory.placeholderKey() : generateNextKey(local));
-        if (suppliedKey.isEmpty()
-                && !dryRun
-                && !force
-                && KeyFiles.passphraseOf(local.nextKey()).isPresent()) {
-            requireReplicaHasKey(key);
-        }
+        PublicKey key = suppliedKey.orElseGet(() -> prepareLocalKey(force, dryRun));
         List<ReplicaInfo> replicas = reconfiguration.currentConfig().replicas().stream()
                 .map(member -> member.id() == replicaId
                         ? new ReplicaInfo(replicaId, member.host(), member.port(), key)
@@ -101,6 +61,27 @@ final class ReplicaKeyRotation {
         }
         return reconfiguration.applyAndAwaitEra(
                 replicas, reconfiguration.currentConfig().parameters());
+    }
+
+    /** Returns the public half of the next key, which it generates in the replica's directory if necessary. */
+    private PublicKey prepareLocalKey(boolean force, boolean dryRun) {
+        ReplicaFolder local = ReplicaFolder.of(clusterDirectory.path(), replicaId);
+        requireRunsFromHere(local, force);
+        KeyReplacement replacement = KeyReplacement.of(local);
+        replacement.requireNoNewPassphrase("Run '" + keyGenerateCommandLine()
+                + "', with a passphrase only if the replica has it, and repeat this command");
+        if (dryRun) {
+            return ClusterDirectory.placeholderKey();
+        }
+        PublicKey key = replacement.prepare();
+        if (!force) {
+            Optional<HealthReport> report = probeHealth();
+            // A stopped replica can open a plain key, because that file is as accessible as its current key.
+            if (report.isPresent() || KeyFiles.passphraseOf(replacement.next()).isPresent()) {
+                requireReported(key, report);
+            }
+        }
+        return key;
     }
 
     private ReplicaInfo requireMember() {
@@ -129,20 +110,12 @@ final class ReplicaKeyRotation {
                 + keyGenerateCommandLine() + "' on its machine, then repeat this command with --public-key");
     }
 
-    /** The command's passphrase may be only the administrator's, and a next key is never replaced once it exists. */
-    private void requireNoNewPassphrase(ReplicaFolder local) {
-        if (!Files.exists(local.nextKey())
-                && KeyFiles.passphraseOf(local.key()).isEmpty()
-                && ProcessPassphrase.get().isPresent()) {
-            throw CliException.usage("cannot rotate " + local.key() + ", because it is not encrypted, so the replica"
-                    + " may lack the passphrase of the new key. Run '" + keyGenerateCommandLine() + "', with a"
-                    + " passphrase only if the replica has it, and repeat this command. Nothing was changed");
-        }
-    }
-
     void requireReplicaHasKey(PublicKey key) {
         requireMember();
-        Optional<HealthReport> status = probeHealth();
+        requireReported(key, probeHealth());
+    }
+
+    private void requireReported(PublicKey key, Optional<HealthReport> status) {
         if (status.isEmpty()) {
             throw CliException.failed(
                     "cannot confirm that replica " + replicaId + " has the new private key, because it does"
@@ -154,8 +127,9 @@ final class ReplicaKeyRotation {
             throw CliException.failed(
                     "replica " + replicaId + " does not report this key as its next key, and would stop"
                             + " without it. Use the key that '" + keyGenerateCommandLine()
-                            + "' prints on its machine. If that key is encrypted, the replica must run with"
-                            + " its passphrase. Nothing was changed");
+                            + "' prints on its machine. The replica's user must be able to read key.next.pem. If that"
+                            + " key is encrypted, the replica must run with its passphrase. If the replica is faulty,"
+                            + " add --force. Nothing was changed");
         }
     }
 

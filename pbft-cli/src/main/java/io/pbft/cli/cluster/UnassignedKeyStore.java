@@ -55,13 +55,30 @@ public record UnassignedKeyStore(Path clusterDirectory) {
     }
 
     public PublicKey generate() throws IOException {
+        Bytes privateKey = Ed25519.newPrivateKey(new SecureRandom());
+        PublicKey key = new Ed25519().signer(privateKey).publicKey();
+        createDirectory();
+        KeyFiles.writePrivate(file(key), privateKey);
+        return key;
+    }
+
+    /** Stores a client's key that this process has just generated, so that {@link #install} can replace its old key. */
+    public void storeForClient(Bytes privateKey, Path clientDirectory) throws IOException {
+        KeyReplacement replacement =
+                replacement(new Ed25519().signer(privateKey).publicKey(), clientDirectory);
+        createDirectory();
+        replacement.requireNoNewClientPassphrase();
+        replacement.write(privateKey);
+    }
+
+    private void createDirectory() throws IOException {
         adoptPassphrase();
         DurableFiles.createDirectories(clusterDirectory);
         createPrivateDirectory(directory());
-        Bytes privateKey = Ed25519.newPrivateKey(new SecureRandom());
-        PublicKey key = new Ed25519().signer(privateKey).publicKey();
-        KeyFiles.writePrivate(file(key), privateKey);
-        return key;
+    }
+
+    private KeyReplacement replacement(PublicKey key, Path nodeDirectory) {
+        return new KeyReplacement(nodeDirectory.resolve("key.pem"), file(key));
     }
 
     /**
@@ -73,7 +90,7 @@ public record UnassignedKeyStore(Path clusterDirectory) {
             throw new IOException(file(key) + " contains a different key than its name states");
         }
         createPrivateDirectory(nodeDirectory);
-        DurableFiles.rename(file(key), nodeDirectory.resolve("key.pem"));
+        replacement(key, nodeDirectory).complete();
     }
 
     /** Returns the public half of the private key in {@code file}. */

@@ -3,6 +3,8 @@ package io.pbft.cli.governance;
 import io.pbft.cli.cluster.ClusterDirectory;
 import io.pbft.cli.cluster.UnassignedKeyStore;
 import io.pbft.client.admin.AdminClient;
+import io.pbft.crypto.Bytes;
+import io.pbft.crypto.Ed25519;
 import io.pbft.crypto.PublicKey;
 import io.pbft.protocol.governance.Action;
 import io.pbft.protocol.governance.Grant;
@@ -15,6 +17,7 @@ import io.pbft.support.text.Phrases;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.security.SecureRandom;
 import java.util.List;
 import java.util.Optional;
 import java.util.function.Function;
@@ -114,10 +117,11 @@ public final class GrantOptions {
             throws IOException {
         ClusterDirectory directory = proposal.own().directory();
         UnassignedKeyStore keys = new UnassignedKeyStore(directory.path());
-        PublicKey key = keys.generate();
+        Bytes privateKey = Ed25519.newPrivateKey(new SecureRandom());
+        SignedKey signed = SignedKey.of(privateKey, admin.config().clusterId(), grant.organization());
+        PublicKey key = signed.key();
         boolean mayBeRegistered = false;
         try {
-            SignedKey signed = SignedKey.of(keys.file(key), admin.config().clusterId(), grant.organization());
             List<Action> actions = actions(admin, grant, signed, change);
             Path target = directory.clientDirectory(expectedId(admin, actions));
             boolean isRotation = actions.get(1) instanceof Action.UpdateClient;
@@ -126,6 +130,7 @@ public final class GrantOptions {
                         + (isRotation ? " does not exist" : " already exists")
                         + ". Run 'pbft key generate --client-of' on the client's machine, and use --signed-key");
             }
+            keys.storeForClient(privateKey, target);
             Optional<Proposal.Approved> approved = approve(admin, proposal, actions);
             mayBeRegistered = approved.isPresent();
             int id = submit(admin, actions, approved);
@@ -135,7 +140,7 @@ public final class GrantOptions {
             return id;
         } finally {
             if (!mayBeRegistered) {
-                Files.delete(keys.file(key));
+                Files.deleteIfExists(keys.file(key));
             } else if (keys.contains(key)) {
                 spec.commandLine()
                         .getErr()

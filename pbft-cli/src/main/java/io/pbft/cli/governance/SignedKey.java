@@ -15,7 +15,11 @@ import java.nio.file.Path;
 public record SignedKey(PublicKey key, Signature proof) {
     /** Signs with the private key in the file. */
     public static SignedKey of(Path keyFile, Digest clusterId, String organization) {
-        Signer signer = new Ed25519().signer(KeyFiles.readPrivate(keyFile));
+        return of(KeyFiles.readPrivate(keyFile), clusterId, organization);
+    }
+
+    public static SignedKey of(Bytes privateKey, Digest clusterId, String organization) {
+        Signer signer = new Ed25519().signer(privateKey);
         return new SignedKey(
                 signer.publicKey(),
                 Action.UseGrant.signedBy(signer, clusterId, organization).keyProof());

@@ -19,8 +19,10 @@ import io.pbft.support.CliException;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.nio.file.attribute.PosixFilePermission;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Set;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
@@ -39,7 +41,7 @@ class KeyRotationTest {
     @BeforeEach
     void makeKey() {
         file = directory.resolve("key.pem");
-        next = directory.resolve(KeyRotation.NEXT_KEY_FILE_NAME);
+        next = directory.resolve("next.pem");
         KeyFiles.writePrivate(file, Digest.of(Bytes.utf8("first")).toBytes());
         cluster = new Cluster(publicKey(file));
     }
@@ -166,6 +168,17 @@ class KeyRotationTest {
         } finally {
             Passphrase.setDefault(null);
         }
+    }
+
+    @Test
+    void pendingKeyHasTheModeOfTheOldKeyBeforeItIsSubmitted() throws IOException {
+        Files.setPosixFilePermissions(file, Set.of(PosixFilePermission.OWNER_READ));
+
+        interruptRotation();
+        assertThat(Files.getPosixFilePermissions(next)).containsExactly(PosixFilePermission.OWNER_READ);
+
+        rotate();
+        assertThat(Files.getPosixFilePermissions(file)).containsExactly(PosixFilePermission.OWNER_READ);
     }
 
     @Test

@@ -27,7 +27,9 @@ import io.pbft.replica.service.Services;
 import io.pbft.replica.service.TypedService;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.nio.file.attribute.PosixFilePermission;
 import java.util.List;
+import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import org.junit.jupiter.api.AutoClose;
 import org.junit.jupiter.api.BeforeAll;
@@ -99,7 +101,9 @@ class GrantCommandsTest {
                 .contains("shares");
         Path keyFile = orgs.dir("acme").resolve("client-" + first + "/key.pem");
         String oldKey = Files.readString(keyFile);
+        Files.setPosixFilePermissions(keyFile, Set.of(PosixFilePermission.OWNER_READ));
         orgs.run("acme", "key rotate client-" + first);
+        assertThat(Files.getPosixFilePermissions(keyFile)).containsExactly(PosixFilePermission.OWNER_READ);
         assertThat(keyFile).content().isNotEqualTo(oldKey);
         assertThat(orgs.dir("acme").resolve("new-keys")).isEmptyDirectory();
 
