@@ -7,7 +7,11 @@ import io.pbft.cli.cluster.StatusResult;
 import io.pbft.cli.service.ServiceOptions;
 import io.pbft.cli.support.CommandRunner;
 import io.pbft.cli.support.ShutdownSignal;
+import io.pbft.client.ClientConfig;
+import io.pbft.client.PbftException;
 import io.pbft.client.admin.AdminClient;
+import io.pbft.client.admin.AdminException;
+import io.pbft.crypto.KeyFiles;
 import io.pbft.crypto.ProcessPassphrase;
 import io.pbft.protocol.BuiltInService;
 import io.pbft.protocol.ClusterConfig;
@@ -22,6 +26,7 @@ import io.pbft.replica.server.files.DurableFile;
 import io.pbft.replica.server.net.FreePorts;
 import io.pbft.support.CliException;
 import io.pbft.support.Exit;
+import io.pbft.support.jar.ServiceFiles;
 import io.pbft.support.text.Phrases;
 import java.io.IOException;
 import java.io.PrintWriter;
@@ -138,6 +143,9 @@ public final class UpCommand implements Callable<Integer> {
 
     private Optional<LocalConsortium> consortium = Optional.empty();
 
+    /** The user's jars for a cluster that existed before this command. A new cluster starts with those jars anyway. */
+    private Optional<NamedJars> namedJars = Optional.empty();
+
     /** An event for the command's thread: a replica that exited, or null for a shutdown request. */
     private record ExitEvent(@Nullable ReplicaProcess exitedReplica) {}
 
@@ -242,6 +250,12 @@ public final class UpCommand implements Callable<Integer> {
 
     private ClusterConfig openCluster(ClusterDirectory directory, Supplier<ClusterDirectory.Layout> layout) {
         LocalConsortium local = new LocalConsortium(directory.path());
+        if (directory.hasConfig() || Files.exists(local.marker())) {
+            ServiceFiles files = services.files();
+            namedJars = Optional.of(
+                            new NamedJars(files.pinnedFiles(), files.store().versions()))
+                    .filter(jars -> !jars.all().isEmpty());
+        }
         if (organizations.isEmpty() && !Files.exists(local.marker())) {
             return directory.hasConfig()
                     ? checkCluster(directory, directory.readNewestConfig())
@@ -431,18 +445,40 @@ public final class UpCommand implements Callable<Integer> {
             }
         }
         activateInitialJars(directory);
+        namedJars.ifPresent(jars -> compareWithActiveJars(jars, directory, cluster));
         String advice = "Try: pbft put --dir " + ServiceOptions.quote(directory.path()) + " greeting hello";
         if (consortium.isPresent()) {
             consortium.get().registerClients(cluster);
             advice = consortium.get().instructions(cluster);
-            if (!consortium.get().genesis().era().genesisJars().containsAll(services.firstVersions())) {
-                advice += "\nNote: The cluster was founded with different jars than --service names. A changed jar"
-                        + " runs only after its activation as a new version, or in a new --dir.";
-            }
         }
         printMessage(Phrases.pluralize(running.size(), "replica") + " are up. " + advice
                 + statusPage(directory, running, faulty));
         return true;
+    }
+
+    /** Connects as a client, because a replica's status lags behind until it has executed its journal again. */
+    private void compareWithActiveJars(NamedJars jars, ClusterDirectory root, ClusterConfig cluster) {
+        ClusterDirectory directory =
+                directoryOf(root, cluster.replicas().getFirst().id());
+        List<JarVersion> active;
+        try (AdminClient admin = connect(directory, cluster)) {
+            active = admin.activeJars();
+        } catch (AdminException | PbftException | KeyFiles.KeyFileException e) {
+            printMessage("Warning: Cannot check that the cluster runs the jars that --service names: " + e.getMessage()
+                    + ". Compare their digests with the output of 'pbft status'.");
+            return;
+        }
+        jars.requireNoRebuild(active);
+        jars.notes(active).forEach(this::printMessage);
+    }
+
+    private static AdminClient connect(ClusterDirectory directory, ClusterConfig cluster) {
+        return cluster.charter().exists()
+                ? AdminClient.connectAsOperator(
+                        cluster, KeyFiles.readPrivate(directory.operatorKeyFile()), ClientConfig.DEADLINE)
+                : AdminClient.connect(
+                        cluster,
+                        List.of(KeyFiles.readPrivate(directory.adminDirectory(0).resolve(ClientConfig.KEY_FILE))));
     }
 
     /** Names the page of the last correct replica, because users who try a failover kill the first one, the primary. */

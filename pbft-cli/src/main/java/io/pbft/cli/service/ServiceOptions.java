@@ -88,6 +88,11 @@ public final class ServiceOptions {
         }
     }
 
+    /** Returns the values of {@code --service}, sorted by their kind. */
+    public ServiceFiles files() {
+        return ServiceFiles.of(jarFiles);
+    }
+
     /** Returns the earliest version of each service among the pinned jars that were named as files. */
     public List<JarVersion> firstVersions() {
         Map<String, JarVersion> first = new TreeMap<>();

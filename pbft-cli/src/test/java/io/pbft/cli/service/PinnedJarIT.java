@@ -8,6 +8,7 @@ import io.pbft.cli.PbftProcess;
 import io.pbft.client.ClientConfig;
 import io.pbft.client.PbftClient;
 import io.pbft.replica.server.net.FreePorts;
+import io.pbft.support.Exit;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import org.junit.jupiter.api.Tag;
@@ -44,6 +45,27 @@ class PinnedJarIT {
                 assertThat(client.call(TestJars.CALL).result().toUtf8()).isEqualTo("two");
             }
             assertObserverWaitsFor(first, dir, jars);
+        }
+    }
+
+    @Test
+    void restartWithARebuiltJarIsRefused(@TempDir Path temp) throws Exception {
+        Path jar = TestJars.pinned(temp, 1, "one");
+        String active = TestJars.sha256(jar);
+        int port = ClusterFixture.reserveFourPorts();
+        Object[] command = {"up", "--dir", temp.resolve("cluster"), "--base-port", port, "--service", jar};
+        try (PbftProcess up = PbftProcess.start(command)) {
+            up.awaitErr(line -> line.contains("4 replicas are up"));
+            up.handle().destroy();
+            assertThat(up.result().exit()).isZero();
+        }
+        Files.delete(jar);
+        TestJars.pinned(temp, 1, "corrected");
+
+        try (PbftProcess up = PbftProcess.start(command)) {
+            assertThat(up.awaitErr(line -> line.matches("pbft: .*|.* are up.*")))
+                    .contains(active, TestJars.sha256(jar), "different --dir", "pbft service activate");
+            assertThat(up.result().exit()).isEqualTo(Exit.USAGE);
         }
     }
 
