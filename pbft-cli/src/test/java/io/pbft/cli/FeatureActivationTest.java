@@ -84,7 +84,9 @@ class FeatureActivationTest {
                 .contains("uses API of release 0.6.0", "pbft-features=4");
 
         assertThat(activate(FeatureLevel.NEWEST + 1).err()).contains("needs version", "Nothing was changed");
-        assertThat(activate(FeatureLevel.NEWEST).out()).contains("replaces version 3", "no work limits");
+        CommandRun activation = activate(FeatureLevel.NEWEST);
+        assertThat(activation.out()).contains("replaces version 3");
+        assertThat(activation.err()).contains("no work limits");
 
         assertThat(activate(FeatureLevel.NEWEST).err()).contains("already active");
         Eventually.holds(

@@ -225,7 +225,7 @@ class PendingChangesTest {
     void dryRunFailsLikeTheRealCommand() {
         String used = config().at("/replicas/0/publicKey").asText();
         assertRejected("address of its own", "member", "add", "--host", "127.0.0.1", "--port", ports.get(0));
-        assertRejected("expected a port", "member", "add", "--host", "127.0.0.1", "--port", 70_000);
+        assertRejected("port: expected 1 to 65535", "member", "add", "--host", "127.0.0.1", "--port", 70_000);
         assertRejected("already in use", "member", "replace", 1, "--public-key", used);
         assertRejected("already in use", "client", "add", "--public-key", used);
         assertRejected("already in use", "key", "rotate", "client-0", "--public-key", used);

@@ -21,7 +21,6 @@ import io.pbft.protocol.Administrators;
 import io.pbft.protocol.ClusterConfig;
 import io.pbft.protocol.membership.AdminResult;
 import io.pbft.protocol.membership.Registration;
-import io.pbft.protocol.membership.ServiceChange;
 import io.pbft.replica.server.status.ProbeResult;
 import io.pbft.support.CliException;
 import io.pbft.support.cluster.ClientKey;
@@ -31,6 +30,7 @@ import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
 import java.util.stream.Collectors;
@@ -148,15 +148,17 @@ public final class AdminSession extends AdminConnection implements KeyRotation.S
         return new Reconfiguration(this, new ReconfigurationProgress(clusterDirectory, err));
     }
 
-    /** Upgrades the service from one version to another. */
-    void upgradeService(String service, int from, int to) {
-        submitServiceChange(new ServiceChange(service, from, to, validUntilMillis()));
-    }
-
     /** Queries the status of each replica with the administrator's key, so no client key is needed. */
     List<ProbeResult> probe(ClusterConfig active) {
         return ClusterProbe.queryAll(
                 new ClientKey(clientConfig().clientId(), clientConfig().privateKey()), active, PROBE_TIMEOUT);
+    }
+
+    @Override
+    protected Map<Integer, String> probeProblems(ClusterConfig active) {
+        return probe(active).stream()
+                .filter(probe -> probe.report() == null)
+                .collect(Collectors.toMap(ProbeResult::id, ProbeResult::problem));
     }
 
     /** Asks the replicas that run from this directory first, and probes over the network only if some are missing. */

@@ -1,39 +1,26 @@
 package io.pbft.cli.admin;
 
-import com.fasterxml.jackson.databind.node.ObjectNode;
-import io.pbft.cli.cluster.ClusterDirectory;
 import io.pbft.cli.cluster.PublicKeyConverter;
 import io.pbft.cli.governance.ApprovalKeyOptions;
+import io.pbft.cli.governance.Authority;
 import io.pbft.cli.governance.GrantOptions;
+import io.pbft.cli.governance.OwnerAuthority;
 import io.pbft.cli.governance.ProposeOptions;
 import io.pbft.cli.support.CommandGroup;
-import io.pbft.client.PbftException;
-import io.pbft.client.admin.AdminException;
-import io.pbft.client.admin.internal.ClientChanges;
-import io.pbft.client.admin.internal.SettingsChanges;
+import io.pbft.cli.support.CommandResult;
 import io.pbft.crypto.Bytes;
 import io.pbft.crypto.PublicKey;
 import io.pbft.protocol.Rights;
 import io.pbft.protocol.governance.Action;
 import io.pbft.protocol.governance.ClientRecord;
-import io.pbft.protocol.governance.Grant;
 import io.pbft.protocol.membership.Registration;
 import io.pbft.support.CliException;
-import io.pbft.support.Exit;
-import io.pbft.support.text.Json;
-import java.io.IOException;
-import java.nio.file.Files;
-import java.nio.file.Path;
-import java.security.SecureRandom;
 import java.util.List;
 import java.util.Optional;
-import java.util.concurrent.Callable;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
-import picocli.CommandLine.Model.CommandSpec;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
-import picocli.CommandLine.Spec;
 
 /** {@code pbft client}: adds and revokes clients while the cluster runs. */
 @Command(
@@ -62,16 +49,7 @@ public final class ClientCommand extends CommandGroup {
                 "  pbft client add --dir D --read-only --prefix public/ --prefix shared/",
                 "  pbft client add --dir D --operation certs/Revoke"
             })
-    static final class Add implements Callable<Integer> {
-        @Spec
-        private CommandSpec spec;
-
-        @Mixin
-        private AdminOptions options;
-
-        @Mixin
-        private ProposeOptions proposal;
-
+    static final class Add extends AdminCommand {
         @Mixin
         private GrantOptions grantOptions;
 
@@ -113,121 +91,40 @@ public final class ClientCommand extends CommandGroup {
         private Optional<String> owner = Optional.empty();
 
         @Override
-        public Integer call() {
+        Authority withoutVote() {
+            return grantOptions.ownApproval(proposal);
+        }
+
+        @Override
+        protected CommandResult run() {
             if (observer && !restrictions.orElse(Rights.ALL).equals(Rights.ALL)) {
                 throw CliException.usage(
                         "--observer cannot be combined with --read-only, --prefix or --operation, because an observer "
                                 + "reads the whole ledger and writes nothing");
             }
-            if (consortium && (!observer || owner.isPresent() || !proposal.isRequested())) {
+            if (consortium
+                    && (!observer
+                            || owner.isPresent()
+                            || !authority().cluster().charter().exists())) {
                 throw CliException.usage(
                         "--consortium needs --observer and --propose, and cannot be combined with --org");
             }
-            Rights rights = observer ? Rights.OBSERVER : restrictions.orElse(Rights.ALL);
             if (Bytes.utf8(name).size() > Registration.NAME_BYTES_MAX) {
                 throw CliException.usage("--name: expected at most " + Registration.NAME_BYTES_MAX + " bytes");
             }
+            Rights requested = observer ? Rights.OBSERVER : restrictions.orElse(Rights.ALL);
             long quotaBytes = StateLimitCommand.parseSize("--quota", quota);
-            if (grantOptions.isRequested(proposal)) {
-                return grantOptions.apply(proposal, String::valueOf, (admin, grant, key) -> addition(grant, key));
-            }
-            if (proposal.isRequested()) {
-                return proposal.write(admin -> List.of(new Action.AddClient(
-                        new ClientRecord(
-                                ProposeOptions.requireKey(publicKey),
-                                name,
-                                consortium
-                                        ? ""
-                                        : proposal.organization(admin, owner).name(),
-                                rights),
-                        quotaBytes)));
-            }
-            try (AdminSession session = options.connect()) {
-                ClientChanges changes = new ClientChanges(session);
-                if (options.dryRun()) {
-                    if (!rights.operations().isEmpty()) {
-                        changes.requireOperationLimits();
-                    }
-                    int id = changes.checkedNextId(session.readRegistry());
-                    requireNewKey(session, id);
-                    print(id, 0);
-                    return Exit.OK;
-                }
-                ClientChanges.Result added = changes.add(id -> newKey(session, id), this::discardKey, name, rights);
-                if (quotaBytes > 0) {
-                    setQuota(session, added.id(), quotaBytes);
-                }
-                session.updateClusterJson(session.readRegistry());
-                print(added.id(), added.configurationNumber());
-                return Exit.OK;
-            }
-        }
-
-        private Action addition(Grant grant, PublicKey key) {
-            Rights rights = restrictions.orElse(grant.rights());
-            return new Action.AddClient(new ClientRecord(key, name, grant.organization(), rights), 0);
-        }
-
-        private void setQuota(AdminSession session, int id, long quotaBytes) {
-            try {
-                new SettingsChanges(session).setQuota(id, quotaBytes, false);
-            } catch (AdminException | PbftException e) {
-                throw CliException.failed("client " + id + " was added, but setting its quota failed: " + e.getMessage()
-                        + ". Run: pbft client quota " + id + " " + quota);
-            }
-        }
-
-        private void requireNewKey(AdminSession session, int id) {
-            if (publicKey.isPresent()) {
-                session.requireUnusedKey(publicKey.get(), session.readRegistry());
-            } else if (Files.exists(options.clusterDirectory().clientDirectory(id))) {
-                throw CliException.usage(
-                        "cannot create " + options.clusterDirectory().clientDirectory(id) + " for the new client's key,"
-                                + " because it already exists. If it is left from an interrupted attempt,"
-                                + " move it away");
-            }
-        }
-
-        private PublicKey newKey(AdminSession session, int id) {
-            requireNewKey(session, id);
-            Path clientDirectory = options.clusterDirectory().clientDirectory(id);
-            try {
-                return publicKey.isPresent()
-                        ? publicKey.get()
-                        : ClusterDirectory.createKeyDirectory(clientDirectory, new SecureRandom());
-            } catch (IOException e) {
-                throw CliException.usage(
-                        "cannot create " + clientDirectory + " for the new client's key: " + e
-                                + ". If it is left from an interrupted attempt, move it away",
-                        e);
-            }
-        }
-
-        private void discardKey(int id) {
-            if (publicKey.isEmpty()) {
-                deleteKeyDirectory(options.clusterDirectory().clientDirectory(id));
-            }
-        }
-
-        private static void deleteKeyDirectory(Path createdPath) {
-            try {
-                Files.deleteIfExists(createdPath.resolve("key.pem"));
-                Files.deleteIfExists(createdPath);
-            } catch (IOException e) {
-                throw CliException.usage("cannot remove " + createdPath + ", whose key is not registered: " + e, e);
-            }
-        }
-
-        private void print(int id, long number) {
-            if (options.json()) {
-                ObjectNode document = Json.object();
-                document.put("id", id);
-                document.put("configuration", number);
-                document.put("changed", number > 0);
-                Json.print(spec.commandLine().getOut(), document);
-            } else {
-                spec.commandLine().getOut().println(id);
-            }
+            List<Action> actions =
+                    grantOptions.actions(authority(), () -> authority().newKey(publicKey), (key, defaults) -> {
+                        Rights rights = defaults.equals(Rights.ALL) ? requested : restrictions.orElse(defaults);
+                        String organization = consortium ? "" : authority().owner(owner);
+                        return authority()
+                                .withText(
+                                        name,
+                                        text -> new Action.AddClient(
+                                                new ClientRecord(key, text, organization, rights), quotaBytes));
+                    });
+            return authority().submit(actions, results()::clientAdded);
         }
     }
 
@@ -240,16 +137,7 @@ public final class ClientCommand extends CommandGroup {
                 "Its timers are cancelled, and its ID is never reused.",
                 "Under a charter, an organization revokes its own client with its approval key, and needs no --propose."
             })
-    static final class Revoke implements Callable<Integer> {
-        @Spec
-        private CommandSpec spec;
-
-        @Mixin
-        private AdminOptions options;
-
-        @Mixin
-        private ProposeOptions proposal;
-
+    static final class Revoke extends AdminCommand {
         @Parameters(paramLabel = "J", description = "The client's ID.")
         private int id;
 
@@ -257,29 +145,17 @@ public final class ClientCommand extends CommandGroup {
         private ApprovalKeyOptions approvalKey;
 
         @Override
-        public Integer call() {
-            if (proposal.isOmittedUnderCharter()) {
-                return proposal.revokeOwnClient(id, approvalKey);
-            }
-            if (proposal.isRequested()) {
-                return proposal.write(admin -> List.of(new Action.RevokeClient(
-                        id, ProposeOptions.client(admin, id).owner())));
-            }
-            try (AdminSession session = options.connect()) {
-                ClientChanges.Result result = new ClientChanges(session).revoke(id, options.dryRun());
-                if (options.json()) {
-                    ObjectNode document = Json.object();
-                    document.put("id", id);
-                    document.put("configuration", result.configurationNumber());
-                    document.put("changed", result.changed());
-                    Json.print(spec.commandLine().getOut(), document);
-                } else {
-                    spec.commandLine()
-                            .getOut()
-                            .println("client " + id + (options.dryRun() ? " would be revoked" : " is revoked"));
-                }
-                return Exit.OK;
-            }
+        Authority withoutVote() {
+            return new OwnerAuthority(proposal, approvalKey);
+        }
+
+        @Override
+        protected CommandResult run() {
+            String owner = authority().client(id).owner();
+            return authority()
+                    .submit(
+                            List.of(new Action.RevokeClient(id, owner)),
+                            outcome -> results().clientRevoked(id, outcome));
         }
     }
 }

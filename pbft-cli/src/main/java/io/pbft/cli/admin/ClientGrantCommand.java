@@ -1,15 +1,13 @@
 package io.pbft.cli.admin;
 
-import io.pbft.cli.cluster.ClusterDirOption;
 import io.pbft.cli.governance.AppendOption;
-import io.pbft.cli.governance.ProposeOptions;
+import io.pbft.cli.governance.ProposingCommand;
 import io.pbft.protocol.Rights;
 import io.pbft.protocol.governance.Action;
 import io.pbft.protocol.governance.Grant;
 import io.pbft.support.CliException;
 import java.util.List;
 import java.util.Optional;
-import java.util.concurrent.Callable;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
@@ -27,18 +25,9 @@ import picocli.CommandLine.Parameters;
             "  pbft client grant --dir D acme --service kv --prefix a/ \\",
             "      --quota 1GiB --propose FILE"
         })
-final class ClientGrantCommand implements Callable<Integer> {
+final class ClientGrantCommand extends ProposingCommand {
     @Mixin
-    ClusterDirOption dir;
-
-    @Option(names = "--json", description = "Print one JSON document.")
-    boolean json;
-
-    @Mixin
-    private ProposeOptions proposal;
-
-    @Mixin
-    private AppendOption append;
+    AppendOption append;
 
     @Parameters(paramLabel = "ORG", description = "The organization's name.")
     private String organization;
@@ -68,7 +57,7 @@ final class ClientGrantCommand implements Callable<Integer> {
     private boolean withdraw;
 
     @Override
-    public Integer call() {
+    protected List<Action> actions() {
         long bytes = StateLimitCommand.parseSize("--quota", quota);
         Rights rights = restrictions.orElse(Rights.ALL);
         if (withdraw
@@ -76,12 +65,10 @@ final class ClientGrantCommand implements Callable<Integer> {
                 : services.isEmpty() || bytes == 0) {
             throw CliException.usage("expected either --service and a --quota above 0, or only --withdraw");
         }
-        return append.write(proposal, admin -> {
-            String name =
-                    proposal.organization(admin, Optional.of(organization)).name();
-            return withdraw
-                    ? new Action.WithdrawGrant(name)
-                    : new Action.SetGrant(new Grant(name, services, rights, bytes, clientsMax, changesMax));
-        });
+        String name = authority().owner(Optional.of(organization));
+        return List.of(
+                withdraw
+                        ? new Action.WithdrawGrant(name)
+                        : new Action.SetGrant(new Grant(name, services, rights, bytes, clientsMax, changesMax)));
     }
 }

@@ -1,19 +1,12 @@
 package io.pbft.cli.admin;
 
-import io.pbft.cli.governance.ProposeOptions;
+import io.pbft.cli.support.CommandResult;
 import io.pbft.client.admin.internal.SettingsChanges;
 import io.pbft.protocol.ClientQuota;
 import io.pbft.protocol.governance.Action;
-import io.pbft.support.Exit;
-import io.pbft.support.text.Json;
-import java.io.PrintWriter;
 import java.util.List;
-import java.util.concurrent.Callable;
 import picocli.CommandLine.Command;
-import picocli.CommandLine.Mixin;
-import picocli.CommandLine.Model.CommandSpec;
 import picocli.CommandLine.Parameters;
-import picocli.CommandLine.Spec;
 
 /** {@code pbft client quota}. */
 @Command(
@@ -24,16 +17,7 @@ import picocli.CommandLine.Spec;
                     + " when a client gets a quota, and 'pbft config' shows it."
         },
         footer = {"Examples:", "  pbft client quota --dir D 3 10GiB", "  pbft client quota --dir D 3 none"})
-final class ClientQuotaCommand implements Callable<Integer> {
-    @Spec
-    private CommandSpec spec;
-
-    @Mixin
-    private AdminOptions options;
-
-    @Mixin
-    private ProposeOptions proposal;
-
+final class ClientQuotaCommand extends AdminCommand {
     @Parameters(index = "0", paramLabel = "J", description = "The client's ID.")
     private int id;
 
@@ -44,30 +28,17 @@ final class ClientQuotaCommand implements Callable<Integer> {
     private String size;
 
     @Override
-    public Integer call() {
+    protected CommandResult run() {
         long bytes = StateLimitCommand.parseSize("SIZE", size);
-        if (proposal.isRequested()) {
-            return proposal.write(admin ->
-                    List.of(new Action.SetQuota(ProposeOptions.client(admin, id).id(), bytes)));
-        }
-        PrintWriter out = spec.commandLine().getOut();
-        try (AdminSession session = options.connect()) {
-            SettingsChanges settings = new SettingsChanges(session);
-            settings.setQuota(id, bytes, options.dryRun());
-            ClientQuota quota = settings.quotas().stream()
-                    .filter(each -> each.client() == id)
-                    .findFirst()
-                    .orElse(new ClientQuota(id, 0, 0));
-            if (options.json()) {
-                Json.print(out, SettingsReport.toJson(quota));
-            } else {
-                if (options.dryRun()) {
-                    out.println("The change is possible. Nothing was changed.");
-                }
-                out.println(SettingsReport.describe(quota));
-            }
-        }
-        out.flush();
-        return Exit.OK;
+        Action change = new Action.SetQuota(authority().client(id).id(), bytes);
+        return authority().submit(List.of(change), _ -> results().quota(presentQuota()));
+    }
+
+    private ClientQuota presentQuota() {
+        return new SettingsChanges(authority().connection())
+                .quotas().stream()
+                        .filter(each -> each.client() == id)
+                        .findFirst()
+                        .orElse(new ClientQuota(id, 0, 0));
     }
 }

@@ -133,7 +133,7 @@ public final class ConfigCommand implements Callable<Integer> {
                 out.println(heading(snapshot, active, showsCharter));
                 print(snapshot, eraStatus, replicas, origin, out);
                 services.forEach(service -> out.println(ServiceListing.describe(service)));
-                settings.ifPresent(current -> SettingsReport.print(current, out));
+                settings.ifPresent(current -> SettingsReport.describe(current).forEach(out::println));
                 quotas.ifPresent(all -> all.forEach(quota -> out.println(SettingsReport.describe(quota))));
                 if (showsBudgets) {
                     SettingsReport.printLedgerBudgets(budgets, out);

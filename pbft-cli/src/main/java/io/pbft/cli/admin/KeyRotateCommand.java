@@ -1,10 +1,12 @@
 package io.pbft.cli.admin;
 
-import com.fasterxml.jackson.databind.node.ObjectNode;
+import io.pbft.cli.cluster.ClusterDirectory;
+import io.pbft.cli.cluster.KeyReplacement;
 import io.pbft.cli.cluster.PublicKeyConverter;
+import io.pbft.cli.governance.Authority;
 import io.pbft.cli.governance.GrantOptions;
-import io.pbft.cli.governance.ProposeOptions;
-import io.pbft.client.admin.AdminClient;
+import io.pbft.cli.support.CommandResult;
+import io.pbft.client.admin.internal.Outcome;
 import io.pbft.client.admin.internal.RegistrySnapshot;
 import io.pbft.crypto.PublicKey;
 import io.pbft.protocol.Administrators;
@@ -14,23 +16,18 @@ import io.pbft.protocol.governance.ClientRecord;
 import io.pbft.protocol.membership.AdminResult;
 import io.pbft.protocol.membership.Registration;
 import io.pbft.support.CliException;
-import io.pbft.support.Exit;
-import io.pbft.support.text.Json;
 import java.io.PrintWriter;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.Optional;
-import java.util.concurrent.Callable;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import java.util.stream.Stream;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
-import picocli.CommandLine.Model.CommandSpec;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
-import picocli.CommandLine.Spec;
 
 /** {@code pbft key rotate}. */
 @Command(
@@ -48,17 +45,8 @@ import picocli.CommandLine.Spec;
             "  pbft key rotate --dir D replica-2 --public-key KEY",
             "  pbft key rotate --dir D replica-2      if the replica runs from D"
         })
-final class KeyRotateCommand implements Callable<Integer> {
+final class KeyRotateCommand extends AdminCommand {
     private static final Pattern NODE_NAME_PATTERN = Pattern.compile("(client|admin|replica)-([0-9]{1,5})");
-
-    @Spec
-    private CommandSpec spec;
-
-    @Mixin
-    private AdminOptions options;
-
-    @Mixin
-    private ProposeOptions proposal;
 
     @Mixin
     private GrantOptions grantOptions;
@@ -86,8 +74,16 @@ final class KeyRotateCommand implements Callable<Integer> {
                     + " key. Without that key, the replica stops.")
     private boolean force;
 
+    /** A client's next key that this command has prepared, and must install after the change. */
+    private Optional<KeyReplacement> preparedKey = Optional.empty();
+
     @Override
-    public Integer call() {
+    Authority withoutVote() {
+        return node.startsWith("client-") ? grantOptions.ownApproval(proposal) : super.withoutVote();
+    }
+
+    @Override
+    protected CommandResult run() {
         Matcher name = NODE_NAME_PATTERN.matcher(node);
         if (!name.matches()) {
             throw CliException.usage("expected client-J, admin-J or replica-I, found \"" + node + "\"");
@@ -100,98 +96,101 @@ final class KeyRotateCommand implements Callable<Integer> {
         if (force && !kind.equals("replica")) {
             throw CliException.usage("--force applies only to a replica");
         }
-        String done = node + (options.dryRun() ? " would get a new key" : " has a new key");
-        if (kind.equals("client") && grantOptions.isRequested(proposal)) {
-            return grantOptions.apply(proposal, id -> done, (admin, grant, key) -> clientUpdate(admin, index, key));
-        }
-        if (spec.commandLine().getParseResult().hasMatchedOption("--signed-key")) {
+        if (spec.commandLine().getParseResult().hasMatchedOption("--signed-key") && !kind.equals("client")) {
             throw CliException.usage("--signed-key applies only to a client");
         }
-        if (proposal.isRequested()) {
-            if (kind.equals("replica") && publicKey.isPresent() && !force) {
-                try (AdminSession session = options.connect()) {
-                    new ReplicaKeyRotation(options.clusterDirectory(), session, index, err())
-                            .requireReplicaHasKey(publicKey.get());
-                }
-            }
-            return proposal.write(admin -> List.of(action(admin, kind, index)));
-        }
-        ObjectNode document = Json.object().put("id", index);
-        if (kind.equals("replica")) {
-            try (AdminSession session = options.connect()) {
-                ReplicaKeyRotation rotation = new ReplicaKeyRotation(options.clusterDirectory(), session, index, err());
-                document.put("configuration", rotation.rotate(publicKey, force, options.dryRun()));
-            }
-        } else {
-            rotateClientOrAdmin(kind.equals("admin"), index, document);
-        }
-        if (options.json()) {
-            Json.print(spec.commandLine().getOut(), document.put("changed", !options.dryRun()));
-        } else {
-            spec.commandLine().getOut().println(done);
-        }
-        return Exit.OK;
+        return switch (kind) {
+            case "client" -> rotateClient(index);
+            case "replica" -> rotateReplica(index);
+            default -> rotateAdministrator(index);
+        };
     }
 
-    private Action action(AdminClient admin, String kind, int index) {
-        if (kind.equals("admin")) {
-            throw CliException.usage("a cluster with a charter has no administrators. Use 'pbft org rotate'");
+    private CommandResult rotateReplica(int id) {
+        NextReplicaKey next = new NextReplicaKey(options.clusterDirectory(), authority(), id, force);
+        PublicKey key = authority().nextKey(publicKey, () -> next.prepare(options.dryRun()));
+        boolean isRepeated = next.isActive(key);
+        if (force || isRepeated || (publicKey.isEmpty() && options.dryRun())) {
+            proposal.risks().ignoreReplicas();
+        } else {
+            next.requireReported(key, publicKey.isEmpty());
         }
-        PublicKey key = ProposeOptions.requireKey(publicKey);
-        if (kind.equals("replica")) {
-            return new Action.SetReplicaKey(index, key);
-        }
-        return clientUpdate(admin, index, key);
+        return authority()
+                .submit(
+                        List.of(new Action.SetReplicaKey(id, key)),
+                        outcome -> results().keyRotated(node, id, outcome));
     }
 
-    private Action clientUpdate(AdminClient admin, int index, PublicKey key) {
-        ClientRecord before = ProposeOptions.client(admin, index).toRecord();
+    private CommandResult rotateClient(int id) {
+        Registration client = authority().client(id);
+        List<Action> actions = grantOptions.actions(
+                authority(),
+                () -> authority().nextKey(publicKey, () -> prepareClientKey(client)),
+                (key, _) -> clientUpdate(id, ClientRecord.of(client), key));
+        return authority().submit(actions, outcome -> {
+            preparedKey.ifPresent(KeyReplacement::complete);
+            if (publicKey.isPresent() && outcome.changed()) {
+                printInstallation();
+            }
+            return results().keyRotated(node, id, outcome);
+        });
+    }
+
+    private PublicKey prepareClientKey(Registration client) {
+        requireDirectory();
+        // The submission rejects a revoked client, which must not get a key file.
+        if (options.dryRun() || !client.active()) {
+            return ClusterDirectory.placeholderKey();
+        }
+        KeyReplacement replacement = KeyReplacement.of(keyFile());
+        replacement.requireNoNewClientPassphrase();
+        preparedKey = Optional.of(replacement);
+        return replacement.prepare();
+    }
+
+    private Action clientUpdate(int id, ClientRecord before, PublicKey key) {
         // A client that predates the charter gets the proposer as its owner, but an observer stays independent.
         String owner = before.owner().isEmpty() && !before.rights().equals(Rights.OBSERVER)
-                ? proposal.organization(admin, Optional.empty()).name()
+                ? authority().owner(Optional.empty())
                 : before.owner();
         String name = before.name().replaceAll("[^A-Za-z0-9._-]", "_");
-        return new Action.UpdateClient(index, before, new ClientRecord(key, name, owner, before.rights()));
+        return new Action.UpdateClient(id, before, new ClientRecord(key, name, owner, before.rights()));
     }
 
-    private void rotateClientOrAdmin(boolean admin, int index, ObjectNode document) {
+    private void requireDirectory() {
         Path directory = options.clusterDirectory().path().resolve(node);
         if (publicKey.isEmpty() && !Files.isDirectory(directory)) {
             throw CliException.usage("there is no directory " + directory + " for the new key. If " + node
                     + " is on another machine, run 'pbft key generate' there and pass the result with --public-key");
         }
-        try (AdminSession session = options.connect()) {
-            RegistrySnapshot now = session.readRegistry();
-            Registration before = now.find(admin ? Administrators.FIRST_ID + index : index)
-                    .filter(registration -> registration.active() && registration.isAdministrator() == admin)
-                    .orElseThrow(() -> CliException.usage("cannot rotate the key, because " + node
-                            + " does not exist or is revoked. See: pbft config --dir "
-                            + options.clusterDirectory().path()));
-            session.requireSignatures(now);
-            if (publicKey.equals(Optional.of(before.key()))) {
-                // A repeated command: the earlier attempt took effect.
-                if (!options.dryRun()) {
-                    session.updateClusterJson(now);
-                }
-                document.put("configuration", before.configuration());
-                return;
-            }
-            publicKey.ifPresent(key -> session.requireUnusedKey(key, now));
-            if (admin) {
-                rotateAdministrator(session, now, before, document);
-            } else {
-                document.put("configuration", replaceKey(session, now, before));
-            }
-        }
     }
 
-    private void rotateAdministrator(
-            AdminSession session, RegistrySnapshot now, Registration before, ObjectNode document) {
+    /** No action describes this change, because a cluster with a charter has no administrators. */
+    private CommandResult rotateAdministrator(int index) {
+        if (proposal.hasCharter() || !(authority().connection() instanceof AdminSession session)) {
+            throw CliException.usage("a cluster with a charter has no administrators. Use 'pbft org rotate'");
+        }
+        requireDirectory();
+        RegistrySnapshot now = session.readRegistry();
+        Registration before = now.find(Administrators.FIRST_ID + index)
+                .filter(registration -> registration.active() && registration.isAdministrator())
+                .orElseThrow(() -> CliException.usage("cannot rotate the key, because " + node
+                        + " does not exist or is revoked. See: pbft config --dir "
+                        + options.clusterDirectory().path()));
+        session.requireSignatures(now);
+        if (publicKey.equals(Optional.of(before.key()))) {
+            // An earlier attempt has taken effect.
+            if (!options.dryRun()) {
+                session.updateClusterJson(now);
+            }
+            return results().keyRotated(node, index, Outcome.of(false, before.configuration()));
+        }
+        publicKey.ifPresent(key -> session.requireUnusedKey(key, now));
         PendingPlanReview review = new PendingPlanReview(options.clusterDirectory(), keepPendingId, err());
         List<Path> otherKeys = options.keyFilesExcept(before.key());
         boolean signs = otherKeys.size() < options.keyFiles().size();
         review.beforeRotation(session.reconfiguration(err()), now, before.key(), options.dryRun());
-        document.put("configuration", replaceKey(session, review.cancelled() ? session.readRegistry() : now, before));
+        long number = replaceKey(session, review.cancelled() ? session.readRegistry() : now, before);
         if (!options.dryRun()) {
             if (!signs) {
                 review.afterRotation(otherKeys);
@@ -204,10 +203,12 @@ final class KeyRotateCommand implements Callable<Integer> {
             err().println("If the old key may have been stolen, check the replicas, clients and pending change that"
                     + " 'pbft config' lists. Completed changes are not undone.");
         }
-        document.put("cancelledPending", review.cancelled());
+        CommandResult result = results().keyRotated(node, index, Outcome.of(!options.dryRun(), number));
+        result.json().put("cancelledPending", review.cancelled());
+        return result;
     }
 
-    /** Returns the number of the configuration that contains the node's key. */
+    /** Returns the number of the configuration that contains the administrator's key. */
     private long replaceKey(AdminSession session, RegistrySnapshot now, Registration before) {
         if (options.dryRun()) {
             return before.configuration();
@@ -227,9 +228,13 @@ final class KeyRotateCommand implements Callable<Integer> {
             err().println("Note: cluster.json may lack a concurrent change, which the retired key cannot read."
                     + " Before a replica gets that file, the holder of the new key must repeat this command.");
         }
+        printInstallation();
+        return result.number();
+    }
+
+    private void printInstallation() {
         err().println("Copy " + options.clusterDirectory().configFile() + " to the machine of " + node
                 + " and run 'pbft key install' there.");
-        return result.number();
     }
 
     private Path keyFile() {

@@ -10,7 +10,7 @@ import io.pbft.support.CliException;
 import java.nio.file.Path;
 import java.util.function.Supplier;
 
-/** Registers a new key that is generated on this machine for a client or administrator. */
+/** Registers a new key that is generated on this machine for an administrator. */
 public final class KeyRotation {
     /** The cluster operations that a rotation uses. */
     public interface Session extends AutoCloseable {
@@ -30,7 +30,7 @@ public final class KeyRotation {
     private final Supplier<? extends Session> sessionFactory;
 
     /**
-     * @param keyFile the node's private key
+     * @param keyFile the administrator's private key
      * @param sessionFactory opens a new connection with the administrator keys that are current at that time
      */
     public KeyRotation(Path keyFile, Supplier<? extends Session> sessionFactory) {
@@ -39,13 +39,10 @@ public final class KeyRotation {
     }
 
     /**
-     * @param before the node's registration in {@code now}
+     * @param before the administrator's registration in {@code now}
      * @return the number of the configuration that contains the new key
      */
     public long rotate(Session replicas, RegistrySnapshot now, Registration before) {
-        if (!before.isAdministrator()) {
-            replacement.requireNoNewClientPassphrase();
-        }
         PublicKey key = replacement.prepare();
         long number = before.configuration();
         if (key.equals(before.key())) {

@@ -2,10 +2,8 @@ package io.pbft.cli.admin;
 
 import com.fasterxml.jackson.databind.node.ArrayNode;
 import com.fasterxml.jackson.databind.node.ObjectNode;
-import io.pbft.cli.governance.ProposeOptions;
-import io.pbft.cli.governance.StallRisks;
-import io.pbft.client.admin.internal.DataRisks;
-import io.pbft.client.admin.internal.Reconfiguration;
+import io.pbft.cli.governance.Authority;
+import io.pbft.cli.support.CommandResult;
 import io.pbft.client.admin.internal.ServiceActivation;
 import io.pbft.protocol.ClusterConfig;
 import io.pbft.protocol.ProtocolParameters;
@@ -17,15 +15,15 @@ import io.pbft.protocol.membership.FeatureLevel;
 import io.pbft.protocol.membership.OutcomeConfirmation;
 import io.pbft.replica.server.status.HealthReport;
 import io.pbft.replica.server.status.ProbeResult;
-import io.pbft.support.Exit;
 import io.pbft.support.text.Json;
 import java.io.PrintWriter;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
+import java.util.function.Consumer;
 import java.util.function.Predicate;
-import picocli.CommandLine;
+import java.util.function.Supplier;
 
 /**
  * Gives a running cluster the feature level, built-in service versions and settings with which a new cluster starts. It
@@ -35,29 +33,20 @@ final class LatestUpgrade {
     /** Before this version, the etcd and guest services reject every request, as if they did not exist. */
     private static final int ADDED_VERSION = 2;
 
-    /**
-     * @param action the change in the form of a proposal
-     * @param apply makes the change with the administrators' keys
-     */
-    private record Change(String name, int from, int to, String effect, Action action, Runnable apply) {
+    private record Change(String name, int from, int to, String effect, Action action) {
         String describe() {
             return name + " from " + from + " to " + to;
         }
     }
 
     private final AdminSession session;
-    private final ProposeOptions proposal;
-    private final CommandLine command;
     private final ClusterConfig cluster;
     private final List<ProbeResult> replicas;
     private final List<Change> changes = new ArrayList<>();
-    private final List<String> risks = new ArrayList<>();
 
-    /** Finds the changes, and checks that the replicas support each of them. */
-    LatestUpgrade(AdminSession session, ProposeOptions proposal, CommandLine command) {
+    /** Finds the changes, and checks that the replicas support each of them. Only this constructor uses the session. */
+    LatestUpgrade(AdminSession session, PrintWriter err) {
         this.session = session;
-        this.proposal = proposal;
-        this.command = command;
         this.cluster = session.activeConfig(session.eraStatus());
         this.replicas = session.probe(cluster);
         addVersion(
@@ -90,7 +79,7 @@ final class LatestUpgrade {
         // In a cluster of a later generation, an operator has chosen this value.
         if (ClusterIds.generation(cluster.clusterId()) == 0
                 && cluster.parameters().eventBytesMax() == 0) {
-            addEventRetention();
+            addEventRetention(err);
         }
     }
 
@@ -124,70 +113,46 @@ final class LatestUpgrade {
             if (!service.equals(OutcomeConfirmation.SERVICE)) {
                 activation.activate(latest, true);
             }
-            risks.addAll(new DataRisks(session).ofActivation(service, latest));
             Action action = new Action.ActivateService(service, stored, latest);
-            changes.add(new Change(service, active, latest, effect, action, () -> activation.activate(latest, false)));
+            changes.add(new Change(service, active, latest, effect, action));
         }
     }
 
-    private void addEventRetention() {
+    private void addEventRetention(PrintWriter err) {
         int bytes = ProtocolParameters.NEW_CLUSTER.eventBytesMax();
-        ProtocolParameters next = cluster.parameters().withEventBytesMax(bytes);
-        risks.addAll(StallRisks.ofHeaps(cluster.parameters(), next, () -> replicas));
         // Under a charter, each change is a separate proposal with its own checks.
         if (!cluster.charter().exists()) {
-            session.reconfiguration(command.getErr()).dryRun(cluster.replicas(), next);
+            session.reconfiguration(err)
+                    .dryRun(cluster.replicas(), cluster.parameters().withEventBytesMax(bytes));
         }
         Action action = new Action.SetParameter("eventBytesMax", bytes);
-        changes.add(new Change("eventBytesMax", 0, bytes, "Retains events, which watches need.", action, () -> {
-            Reconfiguration change = session.reconfiguration(command.getErr());
-            ClusterConfig now = change.currentConfig();
-            change.applyAndAwaitEra(now.replicas(), now.parameters().withEventBytesMax(bytes));
-        }));
+        changes.add(new Change("eventBytesMax", 0, bytes, "Retains events, which watches need.", action));
     }
 
-    int run(boolean dryRun, boolean json) {
-        PrintWriter text = json ? command.getErr() : command.getOut();
-        if (!changes.isEmpty()) {
-            text.println("These changes bring the cluster up to date. An activation cannot be undone.");
-            changes.forEach(change -> text.println("  " + change.describe() + ": " + change.effect()));
-            text.flush();
-            // The list above is all that a dry run under a charter needs.
-            if (!(dryRun && proposal.isOmittedUnderCharter()) && proposal.isRequested()) {
-                return proposeFirst();
-            }
-            proposal.risks().confirm(risks);
+    /** @param authority is needed only if there is a change, so an up-to-date cluster with a charter needs no proposal */
+    CommandResult run(Supplier<Authority> authority, boolean dryRun, PrintWriter progress) {
+        if (changes.isEmpty()) {
+            return result(dryRun);
         }
-        if (!dryRun) {
-            for (Change change : changes) {
-                change.apply().run();
-                text.println("Changed " + change.describe() + ".");
-                text.flush();
-            }
-        }
+        progress.println("These changes bring the cluster up to date. An activation cannot be undone.");
+        changes.forEach(change -> progress.println("  " + change.describe() + ": " + change.effect()));
+        progress.flush();
+        List<Action> steps = changes.stream().map(Change::action).toList();
+        Consumer<Action> onApplied = step -> {
+            progress.println("Changed " + changes.get(steps.indexOf(step)).describe() + ".");
+            progress.flush();
+        };
+        return authority.get().submitInSteps(steps, onApplied, result(dryRun));
+    }
+
+    private CommandResult result(boolean dryRun) {
         boolean upToDate = !dryRun || changes.isEmpty();
-        text.println(upToDate ? "The cluster is up to date." : "Nothing was changed.");
-        if (json) {
-            ObjectNode document = Json.object().put("changed", !dryRun && !changes.isEmpty());
-            document.put("upToDate", upToDate);
-            ArrayNode list = document.putArray("changes");
-            changes.forEach(change -> list.addObject()
-                    .put("name", change.name())
-                    .put("from", change.from())
-                    .put("to", change.to()));
-            Json.print(command.getOut(), document);
-        }
-        return Exit.OK;
-    }
-
-    /** The replicas accept only one activation per proposal. */
-    private int proposeFirst() {
-        int exit = proposal.write(admin -> List.of(changes.get(0).action()));
-        if (changes.size() > 1) {
-            command.getErr()
-                    .println("Note: The proposal contains only the first change. After you have submitted it, run"
-                            + " this command again for the next one.");
-        }
-        return exit;
+        ObjectNode document = Json.object().put("changed", !dryRun && !changes.isEmpty());
+        ArrayNode list = document.put("upToDate", upToDate).putArray("changes");
+        changes.forEach(change -> list.addObject()
+                .put("name", change.name())
+                .put("from", change.from())
+                .put("to", change.to()));
+        return new CommandResult(upToDate ? "The cluster is up to date." : "Nothing was changed.", document);
     }
 }

@@ -1,12 +1,11 @@
 package io.pbft.cli.admin;
 
-import io.pbft.cli.cluster.ClusterDirOption;
 import io.pbft.cli.governance.AppendOption;
-import io.pbft.cli.governance.ProposeOptions;
+import io.pbft.cli.governance.ProposingCommand;
 import io.pbft.protocol.governance.Action;
 import io.pbft.support.CliException;
+import java.util.List;
 import java.util.Optional;
-import java.util.concurrent.Callable;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
@@ -25,18 +24,9 @@ import picocli.CommandLine.Parameters;
             "  pbft ledger budget --dir D 1GiB --propose budget",
             "  pbft ledger budget --dir D 20GiB --org acme --propose budget --append"
         })
-public final class LedgerBudgetCommand implements Callable<Integer> {
+public final class LedgerBudgetCommand extends ProposingCommand {
     @Mixin
-    ClusterDirOption dir;
-
-    @Option(names = "--json", description = "Print one JSON document.")
-    boolean json;
-
-    @Mixin
-    private ProposeOptions proposal;
-
-    @Mixin
-    private AppendOption append;
+    AppendOption append;
 
     @Parameters(paramLabel = "SIZE", description = "A whole number of MiB, GiB or TiB, or 'none' to remove the budget.")
     private String size;
@@ -48,18 +38,13 @@ public final class LedgerBudgetCommand implements Callable<Integer> {
     private Optional<String> organization = Optional.empty();
 
     @Override
-    public Integer call() {
+    protected List<Action> actions() {
         long bytes = StateLimitCommand.parseSize("SIZE", size);
-        return append.write(proposal, admin -> {
-            if (!admin.config().parameters().hasLedger()) {
-                throw CliException.usage(
-                        "cannot set a budget, because the cluster keeps no ledger. Propose ledger=1 with"
-                                + " 'pbft params set' first");
-            }
-            String name = organization.isEmpty()
-                    ? ""
-                    : proposal.organization(admin, organization).name();
-            return new Action.SetLedgerBudget(name, bytes);
-        });
+        if (!authority().cluster().parameters().hasLedger()) {
+            throw CliException.usage("cannot set a budget, because the cluster keeps no ledger. Propose ledger=1 with"
+                    + " 'pbft params set' first");
+        }
+        return List.of(new Action.SetLedgerBudget(
+                organization.isEmpty() ? "" : authority().owner(organization), bytes));
     }
 }

@@ -3,25 +3,22 @@ package io.pbft.cli.admin;
 import io.pbft.cli.cluster.PublicKeyConverter;
 import io.pbft.cli.governance.ProposeOptions;
 import io.pbft.cli.support.CommandGroup;
+import io.pbft.cli.support.CommandResult;
+import io.pbft.client.admin.internal.Outcome;
 import io.pbft.client.admin.internal.PendingPlan;
 import io.pbft.client.admin.internal.Reconfiguration;
 import io.pbft.crypto.PublicKey;
 import io.pbft.protocol.ClusterConfig.ReplicaInfo;
 import io.pbft.protocol.governance.Action;
 import io.pbft.protocol.governance.Organization;
+import io.pbft.protocol.wire.Addresses;
 import io.pbft.support.CliException;
-import io.pbft.support.Exit;
-import io.pbft.support.text.Json;
-import java.io.PrintWriter;
 import java.util.List;
 import java.util.Optional;
-import java.util.concurrent.Callable;
+import java.util.stream.Collectors;
 import picocli.CommandLine.Command;
-import picocli.CommandLine.Mixin;
-import picocli.CommandLine.Model.CommandSpec;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
-import picocli.CommandLine.Spec;
 
 /** {@code pbft member}: changes the membership of a running cluster. */
 @Command(
@@ -44,16 +41,7 @@ public final class MemberCommand extends CommandGroup {
                 "With --public-key, start it from D/packs/replica-K.pack. Otherwise, its key is in D/replica-K."
             },
             footer = {"Example:", "  pbft member add --dir D --host 10.0.0.5 --port 7000 --public-key KEY"})
-    static final class Add implements Callable<Integer> {
-        @Spec
-        private CommandSpec spec;
-
-        @Mixin
-        private AdminOptions options;
-
-        @Mixin
-        private ProposeOptions proposal;
-
+    static final class Add extends AdminCommand {
         @Option(
                 names = "--host",
                 paramLabel = "H",
@@ -75,16 +63,11 @@ public final class MemberCommand extends CommandGroup {
         private Optional<String> owner = Optional.empty();
 
         @Override
-        public Integer call() {
-            if (proposal.isRequested()) {
-                return proposal.write(admin -> List.of(proposal.addition(admin, owner, host, port, publicKey)));
-            }
-            try (AdminSession session = options.connect()) {
-                MemberChange members = new MemberChange(options, spec, session);
-                members.printMessage(
-                        String.valueOf(members.addReplica(Optional.empty(), host, port, publicKey, proposal.risks())));
-            }
-            return Exit.OK;
+        protected CommandResult run() {
+            Action.AddReplica addition = authority().addition(owner, host, port, publicKey);
+            int newId = addition.replica().id();
+            return authority()
+                    .submit(List.of(addition), outcome -> results().member(newId, String.valueOf(newId), outcome));
         }
     }
 
@@ -101,16 +84,7 @@ public final class MemberCommand extends CommandGroup {
                 "  pbft member replace --dir D 2 --host 10.0.0.9   another machine",
                 "  pbft member replace --dir D 2                   same address; stop 2 first"
             })
-    static final class Replace implements Callable<Integer> {
-        @Spec
-        private CommandSpec spec;
-
-        @Mixin
-        private AdminOptions options;
-
-        @Mixin
-        private ProposeOptions proposal;
-
+    static final class Replace extends AdminCommand {
         @Parameters(paramLabel = "I", description = "The ID of the departing replica.")
         private int id;
 
@@ -135,33 +109,20 @@ public final class MemberCommand extends CommandGroup {
         private Optional<PublicKey> publicKey = Optional.empty();
 
         @Override
-        public Integer call() {
-            if (proposal.isRequested()) {
-                return proposal.write(admin -> {
-                    ReplicaInfo old = ProposeOptions.replica(admin, id);
-                    return List.of(
-                            new Action.RemoveReplica(id),
-                            proposal.addition(
-                                    admin,
-                                    owner.or(() -> admin.charter().ownerOf(id).map(Organization::name)),
-                                    host.orElse(old.host()),
-                                    port.orElse(old.port()),
-                                    publicKey));
-                });
-            }
-            try (AdminSession session = options.connect()) {
-                MemberChange members = new MemberChange(options, spec, session);
-                ReplicaInfo leaving = members.requireReplica(id);
-                members.confirmLedgerGaps(id, proposal.risks());
-                int newId = members.addReplica(
-                        Optional.of(leaving),
-                        host.orElse(leaving.host()),
-                        port.orElse(leaving.port()),
-                        publicKey,
-                        proposal.risks());
-                members.printMessage(String.valueOf(newId));
-            }
-            return Exit.OK;
+        protected CommandResult run() {
+            ReplicaInfo old = authority().replica(id);
+            Action.AddReplica addition = authority()
+                    .addition(
+                            owner.or(() ->
+                                    authority().cluster().charter().ownerOf(id).map(Organization::name)),
+                            host.orElse(old.host()),
+                            port.orElse(old.port()),
+                            publicKey);
+            int newId = addition.replica().id();
+            return authority()
+                    .submit(
+                            List.of(new Action.RemoveReplica(id), addition),
+                            outcome -> results().member(newId, String.valueOf(newId), outcome));
         }
     }
 
@@ -173,16 +134,7 @@ public final class MemberCommand extends CommandGroup {
                 "A running replica then listens there. To move it to another machine, stop it first."
             },
             footer = {"Example:", "  pbft member move --dir D 2 --host 10.0.0.9"})
-    static final class Move implements Callable<Integer> {
-        @Spec
-        private CommandSpec spec;
-
-        @Mixin
-        private AdminOptions options;
-
-        @Mixin
-        private ProposeOptions proposal;
-
+    static final class Move extends AdminCommand {
         @Parameters(paramLabel = "I", description = "The ID of the replica.")
         private int id;
 
@@ -193,22 +145,16 @@ public final class MemberCommand extends CommandGroup {
         private Optional<Integer> port = Optional.empty();
 
         @Override
-        public Integer call() {
+        protected CommandResult run() {
             if (host.isEmpty() && port.isEmpty()) {
                 throw CliException.usage("specify the new address with --host, --port or both");
             }
-            if (proposal.isRequested()) {
-                return proposal.write(admin -> {
-                    ReplicaInfo old = ProposeOptions.replica(admin, id);
-                    return List.of(new Action.MoveReplica(id, host.orElse(old.host()), port.orElse(old.port())));
-                });
-            }
-            try (AdminSession session = options.connect()) {
-                MemberChange members = new MemberChange(options, spec, session);
-                ReplicaInfo member = members.requireReplica(id);
-                members.move(id, host.orElse(member.host()), port.orElse(member.port()), proposal.risks());
-            }
-            return Exit.OK;
+            ReplicaInfo old = authority().replica(id);
+            String newHost = host.orElse(old.host());
+            int newPort = port.orElse(old.port());
+            Action move = authority().withText(newHost, text -> new Action.MoveReplica(id, text, newPort));
+            String done = "replica " + id + " now has the address " + Addresses.format(newHost, newPort);
+            return authority().submit(List.of(move), outcome -> results().member(id, done, outcome));
         }
     }
 
@@ -219,29 +165,28 @@ public final class MemberCommand extends CommandGroup {
                 "Remove a member, or withdraw a replica that has not joined yet. Stop its process afterwards."
             },
             footer = {"Example:", "  pbft member remove --dir D 4"})
-    static final class Remove implements Callable<Integer> {
-        @Spec
-        private CommandSpec spec;
-
-        @Mixin
-        private AdminOptions options;
-
-        @Mixin
-        private ProposeOptions proposal;
-
+    static final class Remove extends AdminCommand {
         @Parameters(paramLabel = "I", description = "The ID of the departing replica.")
         private int id;
 
         @Override
-        public Integer call() {
-            if (proposal.isRequested()) {
-                return proposal.write(admin -> List.of(new Action.RemoveReplica(id)));
+        protected CommandResult run() {
+            Action removal = new Action.RemoveReplica(authority().replica(id).id());
+            Reconfiguration before = authority().presentEra();
+            return authority()
+                    .submit(List.of(removal), outcome -> results().member(id, describe(before, outcome), outcome));
+        }
+
+        private String describe(Reconfiguration before, Outcome outcome) {
+            if (before.currentConfig().replica(id).isPresent()) {
+                return "replica " + id + " is no longer a member; stop it";
             }
-            try (AdminSession session = options.connect()) {
-                MemberChange members = new MemberChange(options, spec, session);
-                members.removeReplica(members.requireReplica(id), proposal.risks());
-            }
-            return Exit.OK;
+            return "replica " + id + " will not join; stop it"
+                    + before.pendingPlan().stream()
+                            .flatMap(pending -> pending.leavingReplicas().stream())
+                            .filter(member -> outcome.replicas().stream().anyMatch(stays -> stays.id() == member.id()))
+                            .map(member -> ". Replica " + member.id() + " stays a member")
+                            .collect(Collectors.joining());
         }
     }
 
@@ -250,44 +195,18 @@ public final class MemberCommand extends CommandGroup {
             name = "cancel",
             description = "Cancel all pending additions and replacements. The current members stay.",
             footer = {"Example:", "  pbft member cancel --dir D"})
-    static final class Cancel implements Callable<Integer> {
-        @Spec
-        private CommandSpec spec;
-
-        @Mixin
-        private AdminOptions options;
-
-        @Mixin
-        private ProposeOptions proposal;
-
+    static final class Cancel extends AdminCommand {
         @Override
-        public Integer call() {
-            if (proposal.isRequested()) {
-                // Any proposal that starts an era replaces the waiting proposal.
-                return proposal.write(
-                        admin -> List.of(new Action.SetThreshold(admin.charter().threshold())));
-            }
-            try (AdminSession session = options.connect()) {
-                Reconfiguration change =
-                        session.reconfiguration(spec.commandLine().getErr());
-                if (change.isPlanCommitted()) {
-                    throw CliException.failed("cannot cancel the reconfiguration, because it is already committed. Wait"
-                            + " for it with 'pbft member wait', then undo it with the other 'pbft member' commands");
-                }
-                Optional<PendingPlan> pending = change.pendingPlan();
-                if (pending.isPresent()) {
-                    session.requireSignatures(session.readRegistry());
-                }
-                long number = pending.isEmpty() || options.dryRun() ? 0 : change.cancelPending();
-                PrintWriter out = spec.commandLine().getOut();
-                if (options.json()) {
-                    Json.print(out, Json.object().put("configuration", number).put("changed", number > 0));
-                } else {
-                    out.println(pending.map(plan -> (number > 0 ? "Cancelled: " : "Would cancel: ") + plan.describe())
-                            .orElse("No membership change is pending."));
-                }
-            }
-            return Exit.OK;
+        protected CommandResult run() {
+            Reconfiguration before = authority().presentEra();
+            // Any change that starts an era replaces the pending change, and this action has no other effect.
+            Action unchanged =
+                    new Action.SetThreshold(before.currentConfig().charter().threshold());
+            return authority()
+                    .submit(
+                            List.of(unchanged),
+                            outcome ->
+                                    results().cancellation(before.pendingPlan().map(PendingPlan::describe), outcome));
         }
     }
 }

@@ -2,29 +2,20 @@ package io.pbft.cli.admin;
 
 import io.pbft.cli.cluster.ClusterDirectory;
 import io.pbft.cli.cluster.PublicKeyConverter;
-import io.pbft.cli.governance.ProposeOptions;
-import io.pbft.cli.governance.StallRisks;
+import io.pbft.cli.support.CommandResult;
 import io.pbft.cli.text.Durations;
-import io.pbft.client.admin.internal.Reconfiguration;
 import io.pbft.protocol.ClusterConfig;
 import io.pbft.protocol.governance.Action;
 import io.pbft.protocol.membership.KeyRenewal;
 import io.pbft.protocol.membership.RecoveryPolicy;
 import io.pbft.support.CliException;
-import io.pbft.support.Exit;
-import io.pbft.support.text.Json;
-import java.io.PrintWriter;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
-import java.util.concurrent.Callable;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
-import picocli.CommandLine.Mixin;
-import picocli.CommandLine.Model.CommandSpec;
 import picocli.CommandLine.Option;
-import picocli.CommandLine.Spec;
 import picocli.CommandLine.TypeConversionException;
 
 /** The subcommands of {@code pbft recover} that administrators sign. */
@@ -43,17 +34,8 @@ public final class RecoveryPolicyCommand {
                 "  pbft recover enable --dir D --period 24h \\",
                 "      --agent 0=KEY --agent 1=KEY --agent 2=KEY --agent 3=KEY"
             })
-    public static final class Enable implements Callable<Integer> {
+    public static final class Enable extends AdminCommand {
         private static final int DEFAULT_PERIOD_SECONDS = 86_400;
-
-        @Spec
-        private CommandSpec spec;
-
-        @Mixin
-        private AdminOptions options;
-
-        @Mixin
-        private ProposeOptions proposal;
 
         @Option(
                 names = "--agent",
@@ -84,40 +66,28 @@ public final class RecoveryPolicyCommand {
         private boolean pruneHistory;
 
         @Override
-        public Integer call() {
-            if (proposal.isRequested()) {
-                return proposal.write(admin -> actions(admin.config()));
-            }
-            try (AdminSession session = options.connect()) {
-                Reconfiguration change =
-                        session.reconfiguration(spec.commandLine().getErr());
-                RecoveryPolicy policy = buildPolicy(change.currentConfig(), change.recoveryPolicy());
-                int replicas = change.currentConfig().replicas().size();
-                List<String> before = StallRisks.of(change.recoveryPolicy(), replicas);
-                proposal.risks().confirm(StallRisks.added(before, StallRisks.of(policy, replicas)));
-                if (pruneHistory && !options.dryRun()) {
-                    session.upgradeService(KeyRenewal.PRUNING_SERVICE, 1, 2);
+        protected CommandResult run() {
+            ClusterConfig cluster = authority().cluster();
+            List<Action> actions = new ArrayList<>();
+            if (pruneHistory) {
+                if (cluster.charter().exists()) {
+                    throw CliException.usage(
+                            "--prune-history is unnecessary, because a cluster with a charter always prunes. Omit it");
                 }
-                return apply(change, policy, options, spec.commandLine().getOut());
+                actions.add(authority()
+                        .withText(KeyRenewal.PRUNING_SERVICE, name -> new Action.ActivateService(name, 1, 2)));
             }
+            RecoveryPolicy policy = buildPolicy(cluster, cluster.era().recovery());
+            Action.SetRecovery schedule = new Action.SetRecovery(policy.periodSeconds(), policy.keyLifetimeSeconds());
+            actions.add(schedule);
+            policy.agents().stream()
+                    .filter(agent -> agentKeys.containsKey(agent.replica()))
+                    .forEach(agent -> actions.add(new Action.SetRecoveryAgent(agent.replica(), agent.key())));
+            return authority().submit(actions, _ -> results().recovery(schedule));
         }
 
         private static int seconds(String option, String text, String least) {
             return Math.toIntExact(Durations.parse(option, text, least, "9999d").toSeconds());
-        }
-
-        private List<Action> actions(ClusterConfig cluster) {
-            if (pruneHistory) {
-                throw CliException.usage(
-                        "--prune-history is unnecessary, because a cluster with a charter always prunes. Omit it");
-            }
-            RecoveryPolicy policy = buildPolicy(cluster, cluster.era().recovery());
-            List<Action> actions = new ArrayList<>(
-                    List.of(new Action.SetRecovery(policy.periodSeconds(), policy.keyLifetimeSeconds())));
-            policy.agents().stream()
-                    .filter(agent -> agentKeys.containsKey(agent.replica()))
-                    .forEach(agent -> actions.add(new Action.SetRecoveryAgent(agent.replica(), agent.key())));
-            return actions;
         }
 
         private RecoveryPolicy buildPolicy(ClusterConfig cluster, RecoveryPolicy before) {
@@ -148,7 +118,7 @@ public final class RecoveryPolicyCommand {
             }
         }
 
-        /** A replaced recovery key inherits the age, because the replica's own key has not become any younger. */
+        /** The action for a new key has no time, so the agent's is 0. */
         private RecoveryPolicy.Agent buildAgent(int id, RecoveryPolicy before) {
             String key = agentKeys.get(id);
             if (key == null) {
@@ -157,10 +127,8 @@ public final class RecoveryPolicyCommand {
                                 + " has no recovery key. Run 'pbft recover init' on its machine, and add --agent " + id
                                 + "=KEY"));
             }
-            long renewed =
-                    before.agent(id).map(RecoveryPolicy.Agent::renewedMillis).orElseGet(System::currentTimeMillis);
             try {
-                return new RecoveryPolicy.Agent(id, new PublicKeyConverter().convert(key), renewed);
+                return new RecoveryPolicy.Agent(id, new PublicKeyConverter().convert(key), 0);
             } catch (TypeConversionException e) {
                 throw CliException.usage("--agent " + id + ": " + e.getMessage(), e);
             }
@@ -172,52 +140,11 @@ public final class RecoveryPolicyCommand {
             name = "disable",
             description = "Revoke all recovery keys. The replicas keep their present keys, which no longer expire.",
             footer = {"Example:", "  pbft recover disable --dir D"})
-    public static final class Disable implements Callable<Integer> {
-        @Spec
-        private CommandSpec spec;
-
-        @Mixin
-        private AdminOptions options;
-
-        @Mixin
-        private ProposeOptions proposal;
-
+    public static final class Disable extends AdminCommand {
         @Override
-        public Integer call() {
-            if (proposal.isRequested()) {
-                return proposal.writeEvenIfStalled(() -> List.of(new Action.SetRecovery(0, 0)));
-            }
-            try (AdminSession session = options.connect()) {
-                Reconfiguration change =
-                        session.reconfiguration(spec.commandLine().getErr());
-                return apply(
-                        change, RecoveryPolicy.NONE, options, spec.commandLine().getOut());
-            }
+        protected CommandResult run() {
+            Action.SetRecovery disabled = new Action.SetRecovery(0, 0);
+            return authority().submit(List.of(disabled), _ -> results().recovery(disabled));
         }
-    }
-
-    private static int apply(Reconfiguration change, RecoveryPolicy policy, AdminOptions options, PrintWriter out) {
-        boolean differs = !policy.equals(change.recoveryPolicy());
-        change.setRecoveryPolicy(policy);
-        ClusterConfig cluster = change.currentConfig();
-        if (options.dryRun()) {
-            change.dryRun(cluster.replicas(), cluster.parameters());
-        } else if (differs) {
-            change.applyAndAwaitEra(cluster.replicas(), cluster.parameters());
-        }
-        if (options.json()) {
-            Json.print(
-                    out,
-                    Json.object()
-                            .put("dryRun", options.dryRun())
-                            .put("periodSeconds", policy.periodSeconds())
-                            .put("keyLifetimeSeconds", policy.keyLifetimeSeconds()));
-        } else {
-            out.println("Proactive recovery " + (options.dryRun() ? "would be" : "is")
-                    + (policy.isEnabled()
-                            ? " enabled, with a period of " + policy.periodSeconds() + " s."
-                            : " disabled."));
-        }
-        return Exit.OK;
     }
 }

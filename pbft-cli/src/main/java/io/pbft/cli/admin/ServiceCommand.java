@@ -3,20 +3,16 @@ package io.pbft.cli.admin;
 import io.pbft.cli.cluster.ServiceNames;
 import io.pbft.cli.gateway.OpenApiCommand;
 import io.pbft.cli.governance.AppendOption;
-import io.pbft.cli.governance.ProposeOptions;
 import io.pbft.cli.service.NewProjectCommand;
 import io.pbft.cli.support.CommandGroup;
+import io.pbft.cli.support.CommandResult;
+import io.pbft.client.admin.internal.SettingsChanges;
 import io.pbft.protocol.BuiltInService;
 import io.pbft.protocol.governance.Action;
-import java.util.Set;
-import java.util.concurrent.Callable;
-import java.util.stream.Collectors;
-import java.util.stream.Stream;
+import java.util.List;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
-import picocli.CommandLine.Model.CommandSpec;
 import picocli.CommandLine.Parameters;
-import picocli.CommandLine.Spec;
 
 /** {@code pbft service}. */
 @Command(
@@ -31,38 +27,21 @@ import picocli.CommandLine.Spec;
             ServiceCommand.Enable.class
         })
 public final class ServiceCommand extends CommandGroup {
-    abstract static class ToggleCommand implements Callable<Integer> {
-        @Spec
-        private CommandSpec spec;
-
+    abstract static class ToggleCommand extends AdminCommand {
         @Mixin
-        private AdminOptions options;
-
-        @Mixin
-        private ProposeOptions proposal;
-
-        @Mixin
-        private AppendOption append;
+        AppendOption append;
 
         @Parameters(index = "0", paramLabel = "NAME", description = "The service: zookeeper, etcd or guest.")
         private String name;
 
-        int setEnabled(boolean enabled) {
+        CommandResult setEnabled(boolean enabled) {
             BuiltInService service = ServiceNames.parse("NAME", name);
-            if (proposal.isRequested()) {
-                return append.writeSettings(proposal, before -> {
-                    Set<BuiltInService> disabled = Stream.of(BuiltInService.values())
-                            .filter(each -> each == service
-                                    ? !enabled
-                                    : before.disabled().contains(each))
-                            .collect(Collectors.toSet());
-                    return new Action.ChangeSettings(before.revision(), before.limitBytes(), disabled);
-                });
-            }
-            return SettingsReport.applyAndPrint(
-                    settings -> settings.setServiceEnabled(service, enabled, options.dryRun()),
-                    options,
-                    spec.commandLine().getOut());
+            Action change = SettingsChanges.withService(authority().settings(), service, enabled);
+            return authority()
+                    .submit(
+                            List.of(change),
+                            _ -> results()
+                                    .settings(new SettingsChanges(authority().connection()).read()));
         }
     }
 
@@ -75,7 +54,7 @@ public final class ServiceCommand extends CommandGroup {
             footer = {"Examples:", "  pbft service disable --dir D guest"})
     static final class Disable extends ToggleCommand {
         @Override
-        public Integer call() {
+        protected CommandResult run() {
             return setEnabled(false);
         }
     }
@@ -86,7 +65,7 @@ public final class ServiceCommand extends CommandGroup {
             footer = {"Examples:", "  pbft service enable --dir D guest"})
     static final class Enable extends ToggleCommand {
         @Override
-        public Integer call() {
+        protected CommandResult run() {
             return setEnabled(true);
         }
     }

@@ -1,64 +1,25 @@
 package io.pbft.cli.admin;
 
-import io.pbft.cli.governance.ChangeReview;
-import io.pbft.cli.governance.ProposeOptions;
-import io.pbft.cli.service.ServiceListing;
 import io.pbft.cli.service.WorkLimitOptions;
+import io.pbft.cli.support.CommandResult;
 import io.pbft.client.admin.internal.JarManager;
 import io.pbft.protocol.governance.Action;
 import io.pbft.protocol.membership.JarRules;
-import io.pbft.protocol.membership.ServiceReport;
 import io.pbft.replica.host.HostedJar;
 import io.pbft.support.CliException;
-import io.pbft.support.Exit;
 import io.pbft.support.jar.ServiceFiles;
-import io.pbft.support.text.Json;
-import java.io.PrintWriter;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.Optional;
-import java.util.concurrent.Callable;
-import java.util.function.Function;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
-import picocli.CommandLine.Model.CommandSpec;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
-import picocli.CommandLine.Spec;
 
 /** {@code pbft service activate} and {@code pbft service retire}. */
-abstract class ServiceJarCommand implements Callable<Integer> {
-    @Spec
-    CommandSpec spec;
-
-    @Mixin
-    private AdminOptions options;
-
-    @Mixin
-    ProposeOptions proposal;
-
-    int run(Function<JarManager, Action.ChangeJar> builder, List<Path> jars) {
-        if (proposal.isRequested()) {
-            return proposal.write(admin -> List.of(builder.apply(new JarManager(admin.connection()))), jars);
-        }
-        ServiceReport.Entry result;
-        try (AdminSession session = options.connect()) {
-            JarManager changes = new JarManager(session);
-            Action.ChangeJar change = builder.apply(changes);
-            ChangeReview.confirm(session, List.of(change), jars, proposal.risks());
-            changes.apply(change, options.dryRun());
-            result = ServiceReport.Entry.of(change.next());
-        }
-        PrintWriter out = spec.commandLine().getOut();
-        if (options.json()) {
-            Json.print(out, ServiceListing.toJson(result).put("changed", !options.dryRun()));
-        } else {
-            out.println(
-                    options.dryRun()
-                            ? "The change is possible. Nothing was changed."
-                            : ServiceListing.describe(result));
-        }
-        return Exit.OK;
+abstract class ServiceJarCommand extends AdminCommand {
+    final JarManager jars() {
+        return new JarManager(authority().connection());
     }
 
     @Command(
@@ -101,10 +62,12 @@ abstract class ServiceJarCommand implements Callable<Integer> {
         private Optional<Integer> minSteps = Optional.empty();
 
         @Override
-        public Integer call() {
+        protected CommandResult run() {
             minSteps.ifPresent(price -> CliException.checkRange("--min-steps", price, 0, JarRules.MIN_STEPS_MAX));
             HostedJar jar = ServiceFiles.readPinned(file);
-            return run(jars -> withOptions(limitOptions.applyTo(jars.activation(jar.version()), jar)), List.of(file));
+            Action.ChangeJar change = withOptions(limitOptions.applyTo(jars().activation(jar.version()), jar));
+            return authority()
+                    .submit(List.of(change), List.of(file), _ -> results().jar(change));
         }
 
         private Action.ChangeJar withOptions(Action.ChangeJar inherited) {
@@ -128,8 +91,9 @@ abstract class ServiceJarCommand implements Callable<Integer> {
         private String name;
 
         @Override
-        public Integer call() {
-            return run(jars -> jars.retirement(name), List.of());
+        protected CommandResult run() {
+            Action.ChangeJar change = jars().retirement(name);
+            return authority().submit(List.of(change), _ -> results().jar(change));
         }
     }
 }

@@ -2,39 +2,18 @@ package io.pbft.cli.admin;
 
 import com.fasterxml.jackson.databind.node.ArrayNode;
 import com.fasterxml.jackson.databind.node.ObjectNode;
-import io.pbft.client.admin.internal.SettingsChanges;
 import io.pbft.protocol.BuiltInService;
 import io.pbft.protocol.ClientQuota;
 import io.pbft.protocol.ClusterSettings;
 import io.pbft.protocol.governance.LedgerBudget;
-import io.pbft.support.Exit;
 import io.pbft.support.text.Json;
 import java.io.PrintWriter;
 import java.util.List;
-import java.util.function.Function;
 import java.util.stream.Collectors;
 
 /** Prints the cluster's settings for {@code pbft config} and for the commands that change them. */
 final class SettingsReport {
     private SettingsReport() {}
-
-    /** Applies a change with the administrators' keys, and prints the settings that it returns. */
-    static int applyAndPrint(Function<SettingsChanges, ClusterSettings> change, AdminOptions options, PrintWriter out) {
-        try (AdminSession session = options.connect()) {
-            session.requireSignatures(session.readRegistry());
-            ClusterSettings settings = change.apply(new SettingsChanges(session));
-            if (options.json()) {
-                Json.print(out, toJson(settings));
-                return Exit.OK;
-            }
-            if (options.dryRun()) {
-                out.println("The change is possible. Nothing was changed.");
-            }
-            print(settings, out);
-            out.flush();
-            return Exit.OK;
-        }
-    }
 
     static ObjectNode toJson(ClusterSettings settings) {
         ObjectNode document = Json.object()
@@ -47,11 +26,12 @@ final class SettingsReport {
         return document;
     }
 
-    static void print(ClusterSettings settings, PrintWriter out) {
-        out.println("state size limit: " + (settings.limitBytes() == 0 ? "none" : describeStateSize(settings)));
+    static List<String> describe(ClusterSettings settings) {
         String disabled =
                 settings.disabled().stream().map(BuiltInService::serviceName).collect(Collectors.joining(", "));
-        out.println("disabled services: " + (disabled.isEmpty() ? "none" : disabled));
+        return List.of(
+                "state size limit: " + (settings.limitBytes() == 0 ? "none" : describeStateSize(settings)),
+                "disabled services: " + (disabled.isEmpty() ? "none" : disabled));
     }
 
     static ObjectNode toJson(ClientQuota quota) {

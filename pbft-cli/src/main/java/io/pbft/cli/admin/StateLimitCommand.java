@@ -1,19 +1,16 @@
 package io.pbft.cli.admin;
 
 import io.pbft.cli.governance.AppendOption;
-import io.pbft.cli.governance.ProposeOptions;
-import io.pbft.cli.governance.StallRisks;
-import io.pbft.protocol.ClusterSettings;
+import io.pbft.cli.support.CommandResult;
+import io.pbft.client.admin.internal.SettingsChanges;
 import io.pbft.protocol.governance.Action;
 import io.pbft.support.CliException;
-import java.util.concurrent.Callable;
+import java.util.List;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
-import picocli.CommandLine.Model.CommandSpec;
 import picocli.CommandLine.Parameters;
-import picocli.CommandLine.Spec;
 
 /** {@code pbft limit}. */
 @Command(
@@ -24,20 +21,11 @@ import picocli.CommandLine.Spec;
                     + " shows the limit and the current size."
         },
         footer = {"Examples:", "  pbft limit --dir D 20GiB", "  pbft limit --dir D none"})
-public final class StateLimitCommand implements Callable<Integer> {
+public final class StateLimitCommand extends AdminCommand {
     private static final Pattern SIZE_PATTERN = Pattern.compile("([1-9][0-9]{0,17})(?:([KMGT])iB)?");
 
-    @Spec
-    private CommandSpec spec;
-
     @Mixin
-    private AdminOptions options;
-
-    @Mixin
-    private ProposeOptions proposal;
-
-    @Mixin
-    private AppendOption append;
+    AppendOption append;
 
     @Parameters(
             index = "0",
@@ -46,22 +34,13 @@ public final class StateLimitCommand implements Callable<Integer> {
     private String size;
 
     @Override
-    public Integer call() {
+    protected CommandResult run() {
         long bytes = parseSize("SIZE", size);
-        if (proposal.isRequested()) {
-            return append.writeSettings(
-                    proposal, before -> new Action.ChangeSettings(before.revision(), bytes, before.disabled()));
-        }
-        return SettingsReport.applyAndPrint(
-                settings -> {
-                    ClusterSettings before = settings.read();
-                    if (bytes != before.limitBytes()) {
-                        proposal.risks().confirm(StallRisks.ofSizeLimit(bytes, before.stateBytes()));
-                    }
-                    return settings.setStateLimit(bytes, options.dryRun());
-                },
-                options,
-                spec.commandLine().getOut());
+        Action change = SettingsChanges.withLimit(authority().settings(), bytes);
+        return authority()
+                .submit(
+                        List.of(change),
+                        _ -> results().settings(new SettingsChanges(authority().connection()).read()));
     }
 
     /** Parses the value of an option or parameter, and returns 0 for {@code none}. */

@@ -2,25 +2,22 @@ package io.pbft.cli.admin;
 
 import com.fasterxml.jackson.databind.node.ArrayNode;
 import com.fasterxml.jackson.databind.node.ObjectNode;
-import io.pbft.cli.governance.ProposeOptions;
+import io.pbft.cli.governance.Authority;
 import io.pbft.cli.support.CommandGroup;
-import io.pbft.client.admin.internal.AdminConnection;
+import io.pbft.cli.support.CommandResult;
 import io.pbft.client.admin.internal.TimerChanges;
 import io.pbft.crypto.Bytes;
 import io.pbft.protocol.governance.Action;
 import io.pbft.protocol.membership.TimerInfo;
 import io.pbft.protocol.service.Timer;
 import io.pbft.support.CliException;
-import io.pbft.support.Exit;
 import io.pbft.support.text.Json;
-import io.pbft.support.text.Phrases;
 import io.pbft.support.text.TerminalText;
-import java.io.PrintWriter;
 import java.time.Instant;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.Callable;
-import java.util.function.ToIntFunction;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Model.CommandSpec;
@@ -34,19 +31,6 @@ import picocli.CommandLine.Spec;
         description = "List or cancel the timers that clients have set.",
         subcommands = {TimerCommand.ListTimers.class, TimerCommand.Cancel.class})
 public final class TimerCommand extends CommandGroup {
-    /** Runs {@code work} on a connection with the administrators' keys. */
-    private static int withConnection(AdminOptions options, ToIntFunction<AdminConnection> work) {
-        try (AdminConnection connection = options.connect()) {
-            return work.applyAsInt(connection);
-        }
-    }
-
-    private static void requireClient(AdminConnection session, int client) {
-        if (session.readRegistry().clients().stream().noneMatch(registration -> registration.id() == client)) {
-            throw CliException.usage("There is no client " + client + ". To list the clients, run pbft config.");
-        }
-    }
-
     /** Implements {@code pbft timer list}. */
     @Command(
             name = "list",
@@ -68,40 +52,33 @@ public final class TimerCommand extends CommandGroup {
 
         @Override
         public Integer call() {
-            return withConnection(options, session -> {
-                owner.ifPresent(client -> requireClient(session, client));
-                TimerChanges timers = new TimerChanges(session);
-                print(timers.list(timer -> owner.isEmpty() || owner.get() == timer.client()));
-                return Exit.OK;
-            });
+            try (AdminSession session = options.connect()) {
+                owner.ifPresent(client -> session.requireClient(session.readRegistry(), client));
+                List<TimerInfo> timers =
+                        new TimerChanges(session).list(timer -> owner.isEmpty() || owner.get() == timer.client());
+                return describe(timers).print(spec.commandLine().getOut(), options.json());
+            }
         }
 
-        private void print(List<TimerInfo> timers) {
-            PrintWriter out = spec.commandLine().getOut();
-            if (options.json()) {
-                ObjectNode document = Json.object();
-                ArrayNode rows = document.putArray("timers");
-                timers.forEach(timer -> rows.addObject()
-                        .put("client", timer.client())
-                        .put("setByService", timer.client() == TimerInfo.SERVICE_CLIENT)
-                        .put("name", timer.name())
-                        .put("phase", phase(timer))
-                        .put("timeMillis", timer.timeMillis())
-                        .put("service", timer.service()));
-                Json.print(out, document);
-                return;
-            }
+        static CommandResult describe(List<TimerInfo> timers) {
+            ObjectNode document = Json.object();
+            ArrayNode rows = document.putArray("timers");
+            List<String> lines = new ArrayList<>();
             for (TimerInfo timer : timers) {
-                String setter =
-                        timer.client() == TimerInfo.SERVICE_CLIENT ? "service" : Integer.toString(timer.client());
-                out.println(setter + "\t" + TerminalText.escapeLine(timer.name()) + "\t" + phase(timer) + "\t"
+                boolean byService = timer.client() == TimerInfo.SERVICE_CLIENT;
+                String phase = (timer.failed() ? Timer.Phase.FAILED : Timer.Phase.WAITING).name();
+                rows.addObject()
+                        .put("client", timer.client())
+                        .put("setByService", byService)
+                        .put("name", timer.name())
+                        .put("phase", phase)
+                        .put("timeMillis", timer.timeMillis())
+                        .put("service", timer.service());
+                lines.add((byService ? "service" : Integer.toString(timer.client())) + "\t"
+                        + TerminalText.escapeLine(timer.name()) + "\t" + phase + "\t"
                         + Instant.ofEpochMilli(timer.timeMillis()) + "\t" + TerminalText.escapeLine(timer.service()));
             }
-            out.flush();
-        }
-
-        private static String phase(TimerInfo timer) {
-            return (timer.failed() ? Timer.Phase.FAILED : Timer.Phase.WAITING).name();
+            return new CommandResult(lines, document);
         }
     }
 
@@ -114,16 +91,7 @@ public final class TimerCommand extends CommandGroup {
                         + " timers of a revoked client need no proposal."
             },
             footer = {"Examples:", "  pbft timer cancel --dir D 3", "  pbft timer cancel --dir D 3 rent"})
-    static final class Cancel implements Callable<Integer> {
-        @Spec
-        private CommandSpec spec;
-
-        @Mixin
-        private AdminOptions options;
-
-        @Mixin
-        private ProposeOptions proposal;
-
+    static final class Cancel extends AdminCommand {
         @Parameters(index = "0", paramLabel = "J", description = "The client that set the timers.")
         private int client;
 
@@ -136,48 +104,23 @@ public final class TimerCommand extends CommandGroup {
         private Optional<String> name = Optional.empty();
 
         @Override
-        public Integer call() {
+        Authority withoutVote() {
+            // The operator's signature suffices for a revoked client. For any other, the submission requires a
+            // proposal.
+            return new AdministratorAuthority(proposal, options);
+        }
+
+        @Override
+        protected CommandResult run() {
             // An empty name means all timers on the wire, which an unset shell variable must not trigger.
             if (name.filter(text -> text.isEmpty() || Bytes.utf8(text).size() > Timer.NAME_BYTES_MAX)
                     .isPresent()) {
                 throw CliException.usage("NAME: a timer's name has 1 to " + Timer.NAME_BYTES_MAX + " bytes.");
             }
-            boolean withoutApprovals = proposal.isOmittedUnderCharter();
-            if (!withoutApprovals && proposal.isRequested()) {
-                return proposal.write(admin -> List.of(new Action.CancelTimers(
-                        ProposeOptions.client(admin, client).id(), name.orElse(""))));
-            }
-            return withConnection(options, session -> {
-                requireClient(session, client);
-                if (!withoutApprovals) {
-                    session.requireSignatures(session.readRegistry());
-                } else if (session.readRegistry().find(client).orElseThrow().active()) {
-                    throw ProposeOptions.missingOption();
-                }
-                TimerChanges timers = new TimerChanges(session);
-                long count = options.dryRun()
-                        ? timers.list(timer -> timer.client() == client
-                                        && name.orElse(timer.name()).equals(timer.name()))
-                                .size()
-                        : timers.cancel(client, name.orElse(""));
-                print(count);
-                return count == 0 && name.isPresent() ? Exit.NEGATIVE_RESULT : Exit.OK;
-            });
-        }
-
-        private void print(long count) {
-            PrintWriter out = spec.commandLine().getOut();
-            if (options.json()) {
-                Json.print(
-                        out,
-                        Json.object()
-                                .put("client", client)
-                                .put("timers", count)
-                                .put("changed", count > 0 && !options.dryRun()));
-            } else {
-                out.println((options.dryRun() ? "Would cancel " : "Cancelled ") + Phrases.pluralize(count, "timer")
-                        + " of client " + client + ".");
-            }
+            int id = authority().client(client).id();
+            Action cancellation = authority().withText(name.orElse(""), text -> new Action.CancelTimers(id, text));
+            return authority()
+                    .submit(List.of(cancellation), outcome -> results().timers(id, name.isPresent(), outcome));
         }
     }
 }

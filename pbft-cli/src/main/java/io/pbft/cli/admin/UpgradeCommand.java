@@ -1,17 +1,21 @@
 package io.pbft.cli.admin;
 
-import com.fasterxml.jackson.databind.node.ObjectNode;
 import io.pbft.cli.cluster.ClusterDirOption;
 import io.pbft.cli.cluster.ClusterDirectory;
 import io.pbft.cli.cluster.StatusCollector;
-import io.pbft.cli.governance.ProposeOptions;
+import io.pbft.cli.governance.Authority;
 import io.pbft.cli.support.CommandGroup;
+import io.pbft.cli.support.CommandResult;
+import io.pbft.client.admin.internal.ServiceActivation;
+import io.pbft.protocol.governance.Action;
 import io.pbft.support.CliException;
 import io.pbft.support.Exit;
 import io.pbft.support.text.Json;
 import java.io.PrintWriter;
 import java.util.List;
 import java.util.concurrent.Callable;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
@@ -80,15 +84,8 @@ public final class UpgradeCommand extends CommandGroup {
                         + " number to --after everywhere. The first machine creates the administrator's key. Copy"
                         + " its cluster.json to each other machine before you run the command there."
             })
-    static final class Activate implements Callable<Integer> {
-        @Spec
-        private CommandSpec spec;
-
-        @Mixin
-        private AdminOptions options;
-
-        @Mixin
-        private ProposeOptions proposal;
+    static final class Activate extends AdminCommand {
+        private static final Pattern NAME_AND_VERSION = Pattern.compile("([^=]+)=0*([1-9][0-9]{0,9})");
 
         @Option(
                 names = "--latest",
@@ -111,25 +108,31 @@ public final class UpgradeCommand extends CommandGroup {
         private long afterSeq;
 
         @Override
-        public Integer call() {
-            ClusterDirectory directory = options.clusterDirectory();
+        Authority withoutVote() {
+            // A dry run only lists and reviews the changes, so it needs no proposal.
+            return latest && options.dryRun() ? new AdministratorAuthority(proposal, options) : super.withoutVote();
+        }
+
+        @Override
+        protected CommandResult run() {
             if (service != null) {
                 if (latest) {
                     throw CliException.usage("expected --latest or --service, found both");
                 }
-                ServiceUpgrade upgrade = new ServiceUpgrade(service);
-                return proposal.isRequested()
-                        ? proposal.write(admin -> List.of(admin.activation(upgrade.service(), upgrade.version())))
-                        : activateServiceVersion(directory, upgrade);
+                return activateVersion(service);
             }
+            ClusterDirectory directory = options.clusterDirectory();
             ProtocolMigration migration = new ProtocolMigration(directory);
             if (latest && afterSeq == 0 && !migration.isNeeded()) {
+                LatestUpgrade upgrade;
                 try (AdminSession session = options.connect()) {
-                    return new LatestUpgrade(session, proposal, spec.commandLine())
-                            .run(options.dryRun(), options.json());
+                    upgrade = new LatestUpgrade(session, proposal.err());
                 }
+                PrintWriter progress =
+                        options.json() ? proposal.err() : spec.commandLine().getOut();
+                return upgrade.run(this::authority, options.dryRun(), progress);
             }
-            if (spec.commandLine().getParseResult().hasMatchedOption("--propose")) {
+            if (proposal.file().isPresent()) {
                 throw CliException.usage("--propose needs --latest or --service, and a cluster with a charter");
             }
             if (latest && migration.isNeeded()) {
@@ -139,43 +142,23 @@ public final class UpgradeCommand extends CommandGroup {
                         + " remaining changes.");
                 err.flush();
             }
-            printMigration(directory, migration.run(afterSeq, options.dryRun()));
-            return Exit.OK;
+            return results()
+                    .migration(
+                            migration.run(afterSeq, options.dryRun()),
+                            directory.adminDirectory(0).resolve("key.pem"),
+                            directory.configFile());
         }
 
-        private Integer activateServiceVersion(ClusterDirectory directory, ServiceUpgrade upgrade) {
-            int before = upgrade.run(directory, options.keyFiles(), options.dryRun(), proposal.risks());
-            PrintWriter out = spec.commandLine().getOut();
-            if (options.json()) {
-                ObjectNode document = Json.object();
-                document.put("id", upgrade.version());
-                document.put("before", before);
-                document.put("changed", !options.dryRun());
-                Json.print(out, document);
-            } else {
-                out.println(upgrade.successMessage(before, options.dryRun()));
+        private CommandResult activateVersion(String wanted) {
+            Matcher parts = NAME_AND_VERSION.matcher(wanted);
+            if (!parts.matches() || Long.parseLong(parts.group(2)) > Integer.MAX_VALUE) {
+                throw CliException.usage("--service: expected NAME=VERSION, such as bank=2, found " + wanted);
             }
-            return Exit.OK;
-        }
-
-        private void printMigration(ClusterDirectory directory, long after) {
-            PrintWriter out = spec.commandLine().getOut();
-            if (options.json()) {
-                ObjectNode document = Json.object();
-                document.put("id", after);
-                document.put("after", after);
-                document.put("changed", !options.dryRun());
-                document.put("upToDate", false);
-                Json.print(out, document);
-            } else if (options.dryRun()) {
-                out.println("Version 2 can be activated after sequence number " + after + ". Nothing was changed.");
-            } else {
-                out.println("Version 2 becomes active after sequence number " + after + ". The administrator's key is "
-                        + directory.adminDirectory(0).resolve("key.pem") + ".");
-                out.println("If replicas run on other machines, copy " + directory.configFile()
-                        + " there and run this command with --after " + after + "."
-                        + " Then start all replicas again, and run 'pbft upgrade activate --latest'.");
-            }
+            String name = parts.group(1);
+            int version = Integer.parseInt(parts.group(2));
+            int before = new ServiceActivation(authority().connection(), name).activate(version, true);
+            Action activation = authority().withText(name, text -> new Action.ActivateService(text, before, version));
+            return authority().submit(List.of(activation), _ -> results().version(name, before, version));
         }
     }
 }

@@ -1,8 +1,8 @@
 package io.pbft.cli.governance;
 
+import io.pbft.cli.support.RiskOptions;
 import io.pbft.client.admin.AdminClient;
 import io.pbft.client.admin.ProposalStatus;
-import io.pbft.protocol.ClusterSettings;
 import io.pbft.protocol.governance.Action;
 import io.pbft.protocol.governance.Proposal;
 import io.pbft.support.CliException;
@@ -12,8 +12,6 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Locale;
 import java.util.Optional;
-import java.util.function.Function;
-import java.util.function.UnaryOperator;
 import picocli.CommandLine.Option;
 
 /** Collects the changes of several commands in one proposal, so that they need only one vote. */
@@ -24,34 +22,23 @@ public final class AppendOption {
             names = NAME,
             description = "Add this change to the proposal in the --propose file. One proposal can collect grants and"
                     + " ledger budgets, and another the size limit and the disabled services.")
-    private boolean append;
+    boolean append;
 
-    /** Proposes a grant, its withdrawal or a budget. The action replaces an earlier one with the same subject. */
-    public int write(ProposeOptions options, Function<AdminClient, Action> builder) {
-        return options.write(admin -> {
-            Action action = builder.apply(admin);
-            List<Action> actions = new ArrayList<>(earlier(options, admin));
-            if (actions.removeIf(other -> subject(other).equals(subject(action)))) {
-                options.risks()
-                        .note("This replaces the file's earlier change of "
-                                + subject(action).orElseThrow() + ".");
+    /** Adds actions to those of an earlier proposal. Each replaces an earlier action with the same subject. */
+    static List<Action> merge(List<Action> earlier, List<Action> added, RiskOptions risks) {
+        List<Action> actions = new ArrayList<>(earlier);
+        for (Action action : added) {
+            if (action instanceof Action.ChangeSettings) {
+                // The command has derived this action from the earlier one, so no change is lost.
+                actions.removeIf(Action.ChangeSettings.class::isInstance);
+            }
+            Optional<String> subject = subject(action);
+            if (subject.isPresent() && actions.removeIf(other -> subject(other).equals(subject))) {
+                risks.note("This replaces the file's earlier change of " + subject.get() + ".");
             }
             actions.add(action);
-            return actions;
-        });
-    }
-
-    /** Proposes a change of the settings. A single action contains all settings, so the change is applied to it. */
-    public int writeSettings(ProposeOptions options, UnaryOperator<Action.ChangeSettings> change) {
-        return options.write(admin -> {
-            List<Action> actions = new ArrayList<>(earlier(options, admin));
-            if (!actions.isEmpty() && actions.get(0) instanceof Action.ChangeSettings proposed) {
-                return List.of(change.apply(proposed));
-            }
-            ClusterSettings now = admin.settings();
-            actions.add(change.apply(new Action.ChangeSettings(now.revision(), now.limitBytes(), now.disabled())));
-            return actions;
-        });
+        }
+        return actions;
     }
 
     private static Optional<String> subject(Action action) {
@@ -66,11 +53,8 @@ public final class AppendOption {
                 : Optional.empty();
     }
 
-    private List<Action> earlier(ProposeOptions options, AdminClient admin) {
-        if (!append) {
-            return List.of();
-        }
-        Path file = options.target();
+    /** Returns the actions of the proposal in a file, which must still be open. */
+    static List<Action> read(Path file, AdminClient admin) {
         TextBlock block = TextBlock.read(file, TextBlock.Kind.PROPOSAL);
         if (!new String(TextBlock.readBounded(file), StandardCharsets.US_ASCII).equals(block.format())) {
             throw TextBlock.error(file, "--append would overwrite its other text. Pass the file that --propose wrote");

@@ -46,7 +46,14 @@ public final class ApprovalKeyOptions {
     }
 
     Approval approve(Signable signable, Path keyFile, RiskOptions risks, PrintWriter err) {
-        byte[] payload = signable.reviewedPayload(risks, err);
+        signable.reviewedPayload(risks, err);
+        return sign(signable, keyFile);
+    }
+
+    /** Signs a document whose review the user has already confirmed. */
+    Approval sign(Signable signable, Path keyFile) {
+        signable.requireNoObstacle();
+        byte[] payload = signable.payload().toByteArray();
         if (agent.isPresent()) {
             return callAgent(() -> signWithAgent(agent.get(), payload, signable));
         }

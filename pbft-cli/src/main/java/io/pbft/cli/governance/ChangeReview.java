@@ -60,11 +60,6 @@ public final class ChangeReview {
         Signable.of(proposal, cluster, own, List.of()).review().confirm(risks, out);
     }
 
-    /** Reviews a proposal that the command itself approves. Signing it confirms its risks. */
-    public static Signable signable(AdminConnection connection, OrganizationDirectory own, Proposal proposal) {
-        return Signable.of(proposal, SnapshotReader.read(connection, proposal.actions()), ONLINE, own, List.of());
-    }
-
     /** Confirms the submission of a proposal, whose risks may have arisen after its approval. */
     static void confirmSubmission(AdminConnection connection, Proposal proposal, RiskOptions risks) {
         ClusterSnapshot snapshot = SnapshotReader.read(connection, proposal.actions());

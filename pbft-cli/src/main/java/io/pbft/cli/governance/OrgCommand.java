@@ -3,7 +3,6 @@ package io.pbft.cli.governance;
 import io.pbft.cli.cluster.ClusterDirOption;
 import io.pbft.cli.cluster.PublicKeyConverter;
 import io.pbft.cli.support.CommandGroup;
-import io.pbft.client.admin.AdminClient;
 import io.pbft.crypto.PublicKey;
 import io.pbft.protocol.ClusterConfig;
 import io.pbft.protocol.ClusterConfig.ReplicaInfo;
@@ -50,29 +49,9 @@ public final class OrgCommand extends CommandGroup {
                 .findFirst();
     }
 
-    /** A command that proposes a change to the charter. */
-    @SuppressWarnings("UnusedVariable") // ProposeOptions reads --dir and --json.
-    abstract static class ProposingCommand implements Callable<Integer> {
-        @Mixin
-        ClusterDirOption dir;
-
-        @Mixin
-        ProposeOptions proposal;
-
-        @Option(names = "--json", description = "Print one JSON document.")
-        boolean json;
-
-        abstract List<Action> actions(AdminClient admin);
-
-        @Override
-        public Integer call() {
-            return proposal.write(this::actions);
-        }
-
-        static List<Action> withThreshold(List<Action> actions, Optional<Integer> threshold) {
-            return Stream.concat(actions.stream(), threshold.map(Action.SetThreshold::new).stream())
-                    .toList();
-        }
+    private static List<Action> withThreshold(List<Action> actions, Optional<Integer> threshold) {
+        return Stream.concat(actions.stream(), threshold.map(Action.SetThreshold::new).stream())
+                .toList();
     }
 
     @Command(
@@ -90,8 +69,9 @@ public final class OrgCommand extends CommandGroup {
         private Optional<Integer> threshold = Optional.empty();
 
         @Override
-        List<Action> actions(AdminClient admin) {
-            return withThreshold(Documents.descriptor(file).admission(admin.config()), threshold);
+        protected List<Action> actions() {
+            return withThreshold(
+                    Documents.descriptor(file).admission(authority().cluster()), threshold);
         }
     }
 
@@ -142,23 +122,23 @@ public final class OrgCommand extends CommandGroup {
         private Optional<String> owner = Optional.empty();
 
         @Override
-        List<Action> actions(AdminClient admin) {
+        protected List<Action> actions() {
             List<Action> actions = new ArrayList<>(List.of(new Action.Expel(name)));
-            replacement.ifPresent(
-                    file -> actions.addAll(Documents.descriptor(file).admission(admin.config())));
+            replacement.ifPresent(file -> actions.addAll(
+                    Documents.descriptor(file).admission(authority().cluster())));
             if (Stream.of(host, port, key, owner).anyMatch(Optional::isPresent)) {
                 if (host.isEmpty() || port.isEmpty() || replacement.isPresent()) {
                     throw CliException.usage("specify either --admit, or --host, --port and --public-key");
                 }
-                actions.add(proposal.addition(admin, owner, host.get(), port.get(), key));
+                actions.add(authority().addition(owner, host.get(), port.get(), key));
             }
-            requireEnoughReplicas(admin, actions.stream().anyMatch(Action.AddReplica.class::isInstance));
+            requireEnoughReplicas(actions.stream().anyMatch(Action.AddReplica.class::isInstance));
             return withThreshold(actions, threshold);
         }
 
-        private void requireEnoughReplicas(AdminClient admin, boolean addsReplica) {
-            int remaining = admin.config().replicas().size()
-                    - proposal.organization(admin, Optional.of(name)).replicas().size();
+        private void requireEnoughReplicas(boolean addsReplica) {
+            int remaining = authority().cluster().replicas().size()
+                    - authority().organization(Optional.of(name)).replicas().size();
             String problem = "cannot expel " + name + ", because only " + remaining + " replicas would remain. ";
             if (remaining < new Quorum(Limits.REPLICAS_MIN).quorum()) {
                 throw CliException.usage(problem
@@ -185,7 +165,7 @@ public final class OrgCommand extends CommandGroup {
         private String identity;
 
         @Override
-        List<Action> actions(AdminClient admin) {
+        protected List<Action> actions() {
             return List.of(new Action.RestoreIdentity(identity));
         }
     }
@@ -199,7 +179,7 @@ public final class OrgCommand extends CommandGroup {
         private int threshold;
 
         @Override
-        List<Action> actions(AdminClient admin) {
+        protected List<Action> actions() {
             return List.of(new Action.SetThreshold(threshold));
         }
     }
@@ -230,11 +210,11 @@ public final class OrgCommand extends CommandGroup {
         private Optional<PublicKey> operatorKey = Optional.empty();
 
         @Override
-        List<Action> actions(AdminClient admin) {
+        protected List<Action> actions() {
             if (approvalKey.isEmpty() && operatorKey.isEmpty()) {
                 throw CliException.usage("specify --approval-key, --operator-key or both");
             }
-            Organization before = proposal.organization(admin, Optional.of(name));
+            Organization before = authority().organization(Optional.of(name));
             return List.of(new Action.SetKeys(
                     name, approvalKey.orElse(before.approvalKey()), operatorKey.orElse(before.operatorKey())));
         }

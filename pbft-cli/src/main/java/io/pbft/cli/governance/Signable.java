@@ -206,11 +206,15 @@ record Signable(
     /** Prints the review, and returns the payload if it may be signed and its risks are accepted. */
     byte[] reviewedPayload(RiskOptions risks, PrintWriter err) {
         review.print(err);
+        requireNoObstacle();
+        risks.confirmReviewed(review.risks());
+        return payload.toByteArray();
+    }
+
+    void requireNoObstacle() {
         obstacle.ifPresent(reason -> {
             throw CliException.failed("cannot sign this file, because " + reason);
         });
-        risks.confirmReviewed(review.risks());
-        return payload.toByteArray();
     }
 
     /** Finds the approval key that made the signature. */

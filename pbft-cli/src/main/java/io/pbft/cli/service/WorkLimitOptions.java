@@ -1,8 +1,6 @@
 package io.pbft.cli.service;
 
 import io.pbft.protocol.governance.Action;
-import io.pbft.protocol.membership.Feature;
-import io.pbft.protocol.membership.FeatureLevel;
 import io.pbft.protocol.service.WorkLimits;
 import io.pbft.replica.host.HostedJar;
 import io.pbft.support.CliException;
@@ -25,15 +23,6 @@ public final class WorkLimitOptions {
             description = "Fail an operation of the pinned jar beyond N nested calls (default: the active version's"
                     + " limit, or 500).")
     private Optional<Integer> depth = Optional.empty();
-
-    /** Returns a reminder if this change of a version introduces work limits. */
-    public static Optional<String> noteOnActivation(String service, int from, int to) {
-        int level = Feature.WORK_LIMITS.level();
-        return service.equals(FeatureLevel.SERVICE) && from < level && to >= level
-                ? Optional.of(
-                        "A pinned jar that is already active has no work limits until you activate its next version.")
-                : Optional.empty();
-    }
 
     /** Returns the activation with the limits of these options in place of its inherited limits. */
     public Action.ChangeJar applyTo(Action.ChangeJar change, HostedJar jar) {

@@ -41,6 +41,8 @@ public final class RiskOptions {
                     + " terminal, and otherwise refuse).")
     private boolean accepted;
 
+    private boolean ignoresReplicas;
+
     /**
      * Prints each risk as a warning, and returns if the command may continue. Call this before changing anything.
      *
@@ -60,9 +62,13 @@ public final class RiskOptions {
         confirm(review.risks().stream().map(Risk::text).toList());
     }
 
-    /** Returns whether the user has passed {@code --force}, with which a key rotation disregards the replica's report. */
+    /** Makes the review disregard the replicas' reports, for example because the user has passed {@code --force}. */
+    public void ignoreReplicas() {
+        ignoresReplicas = true;
+    }
+
     public boolean ignoresReplicas() {
-        return spec.commandLine().getParseResult().hasMatchedOption("--force");
+        return ignoresReplicas;
     }
 
     /** Refuses without a prompt, because a server may be unattended. It exits with 2, so systemd does not retry. */
@@ -104,11 +110,6 @@ public final class RiskOptions {
                 ? Optional.empty()
                 : Optional.of("Anyone who can reach " + Addresses.format(address) + " can " + access
                         + " without authentication. Listen on 127.0.0.1, or restrict the port with a firewall.");
-    }
-
-    /** Describes the risk of a wildcard such as 0.0.0.0 or :: as a replica's agreed address. It resolves no name. */
-    public static List<String> wildcardRisks(String host, int port) {
-        return StallRisks.ofAddress(host, port).stream().toList();
     }
 
     /** Describes each wildcard among the addresses of a new cluster. */

@@ -96,7 +96,7 @@ final class CannedCluster extends AdminConnection {
     }
 
     @Override
-    protected Map<Integer, ReplicaSummary> replicaSummaries(ClusterConfig active) {
+    public Map<Integer, ReplicaSummary> replicaSummaries(ClusterConfig active) {
         Map<Integer, ReplicaSummary> summaries = new TreeMap<>();
         for (int id = 0; id < 4; id++) {
             ServiceReport services = new ServiceReport(

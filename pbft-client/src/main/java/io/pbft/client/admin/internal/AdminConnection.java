@@ -305,7 +305,7 @@ public class AdminConnection implements AutoCloseable {
     }
 
     /** Queries every member directly, and returns the replies by replica ID. Unreachable replicas have no entry. */
-    protected Map<Integer, ReplicaSummary> replicaSummaries(ClusterConfig active) {
+    public Map<Integer, ReplicaSummary> replicaSummaries(ClusterConfig active) {
         return StatusProbe.queryAll(active, clientConfig);
     }
 

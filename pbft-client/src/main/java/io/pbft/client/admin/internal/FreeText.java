@@ -3,7 +3,6 @@ package io.pbft.client.admin.internal;
 import io.pbft.protocol.governance.Action;
 import java.util.IdentityHashMap;
 import java.util.Locale;
-import java.util.Map;
 import java.util.function.Function;
 
 /**
@@ -15,7 +14,7 @@ public final class FreeText {
     /** The length of a service's name, which is the shortest limit among the actions. */
     private static final int STAND_IN_LENGTH_MAX = 32;
 
-    private final Map<Action, String> originals = new IdentityHashMap<>();
+    private final IdentityHashMap<Action, String> originals = new IdentityHashMap<>();
 
     /**
      * Builds an action from text that the action may reject.

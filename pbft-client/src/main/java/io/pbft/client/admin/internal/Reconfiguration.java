@@ -73,6 +73,10 @@ public final class Reconfiguration {
         return currentConfig;
     }
 
+    long configurationNumber() {
+        return connection.readRegistry().configurationNumber();
+    }
+
     /** Returns the members after the pending change, or the current members if no change is pending. */
     public List<ReplicaInfo> plannedReplicas() {
         return pendingPlan().map(pending -> pending.plan().replicas()).orElse(currentConfig.replicas());
@@ -193,9 +197,9 @@ public final class Reconfiguration {
         return number;
     }
 
-    /** Runs the checks of a change without submitting it, and returns the resulting quorum. */
-    public Quorum dryRun(List<ReplicaInfo> replicas, ProtocolParameters parameters) {
-        return checkedPlan(replicas, parameters).members().quorum();
+    /** Runs the checks of a change without submitting it. */
+    public void dryRun(List<ReplicaInfo> replicas, ProtocolParameters parameters) {
+        checkedPlan(replicas, parameters);
     }
 
     /** Submits a change that adds no replica, and waits until its era begins. A pending change is carried over to that era. */

@@ -178,19 +178,17 @@ public final class SignedChanges {
                     "client " + client.id() + " is revoked, which is permanent. Add a new client instead");
         }
         connection.requireSignatures(registry);
-        if (!ClientRecord.of(client).equals(update.before())) {
+        ClientRecord after = update.after();
+        Registration next =
+                new Registration(client.id(), after.key(), client.name(), after.rights(), true, client.configuration());
+        if (!next.equals(client) && !ClientRecord.of(client).equals(update.before())) {
             throw connection.rejectionException(Verdict.OUTDATED, registry);
         }
-        ClientRecord after = update.after();
         requireSupported(after);
         if (!after.key().equals(client.key())) {
             connection.requireUnusedKey(after.key(), registry);
         }
-        return replace(
-                registry,
-                client,
-                new Registration(
-                        client.id(), after.key(), client.name(), after.rights(), true, client.configuration()));
+        return replace(registry, client, next);
     }
 
     private Outcome revoke(int id) {
@@ -216,6 +214,13 @@ public final class SignedChanges {
             return Outcome.of(false, before.configuration());
         }
         AdminResult.ChangeResult result = connection.submitRegistration(after);
+        if (result.verdict() == Verdict.OUTDATED) {
+            // The concurrent change may be an earlier attempt that had timed out.
+            Registration now = connection.requireClient(connection.readRegistry(), after.id());
+            if (now.active() == after.active() && ClientRecord.of(now).equals(ClientRecord.of(after))) {
+                return Outcome.of(false, now.configuration());
+            }
+        }
         if (result.verdict() != Verdict.DONE) {
             throw connection.rejectionException(result.verdict(), registry);
         }

@@ -30,6 +30,7 @@ final class SignedPlan {
     private Optional<ReplicaInfo> joining = Optional.empty();
     private OptionalInt leaving = OptionalInt.empty();
     private boolean cancels;
+    private boolean keepsKey;
 
     SignedPlan(Reconfiguration change, SignedChanges.NodeFiles files, FreeText text, boolean dryRun) {
         this.change = change;
@@ -45,6 +46,9 @@ final class SignedPlan {
         actions.forEach(this::apply);
         if (cancels) {
             return cancel();
+        }
+        if (keepsKey) {
+            return Outcome.of(false, dryRun ? 0 : change.configurationNumber());
         }
         if (joining.isPresent()) {
             replicas = change.replicasWith(joining.get(), leaving);
@@ -73,6 +77,9 @@ final class SignedPlan {
             case Action.RemoveReplica remove -> leaving = OptionalInt.of(remove.id());
             case Action.MoveReplica move ->
                 replicas = change.replicasWithAddress(move.id(), text.of(move, move.host()), move.port());
+            // An earlier attempt has taken effect.
+            case Action.SetReplicaKey set
+            when change.requireReplica(set.id()).publicKey().equals(set.key()) -> keepsKey = true;
             case Action.SetReplicaKey set -> replicas = change.replicasWithKey(set.id(), set.key());
             case Action.SetParameter set -> {
                 int index = ParameterValues.names().indexOf(set.name());
