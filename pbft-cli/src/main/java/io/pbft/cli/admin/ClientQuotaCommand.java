@@ -1,7 +1,7 @@
 package io.pbft.cli.admin;
 
 import io.pbft.cli.support.CommandResult;
-import io.pbft.client.admin.internal.SettingsChanges;
+import io.pbft.client.admin.internal.SettingsQueries;
 import io.pbft.protocol.ClientQuota;
 import io.pbft.protocol.governance.Action;
 import java.util.List;
@@ -35,7 +35,7 @@ final class ClientQuotaCommand extends AdminCommand {
     }
 
     private ClientQuota presentQuota() {
-        return new SettingsChanges(authority().connection())
+        return new SettingsQueries(authority().connection())
                 .quotas().stream()
                         .filter(each -> each.client() == id)
                         .findFirst()

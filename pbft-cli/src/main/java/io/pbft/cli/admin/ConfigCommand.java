@@ -13,7 +13,7 @@ import io.pbft.client.admin.internal.JarManager;
 import io.pbft.client.admin.internal.PendingPlan;
 import io.pbft.client.admin.internal.RegistrySnapshot;
 import io.pbft.client.admin.internal.ReservationQueries;
-import io.pbft.client.admin.internal.SettingsChanges;
+import io.pbft.client.admin.internal.SettingsQueries;
 import io.pbft.client.admin.internal.review.ClusterSnapshot;
 import io.pbft.crypto.Bytes;
 import io.pbft.crypto.Digest;
@@ -94,10 +94,10 @@ public final class ConfigCommand implements Callable<Integer> {
                     .waitingPlan()
                     .filter(approved -> configNumber == 0)
                     .map(approved -> new PendingPlan(approved, session.activeConfig(eraStatus)));
-            Optional<SettingsChanges> source =
-                    configNumber == 0 ? Optional.of(new SettingsChanges(session)) : Optional.empty();
-            Optional<ClusterSettings> settings = source.map(SettingsChanges::read);
-            Optional<List<ClientQuota>> quotas = source.map(SettingsChanges::quotas);
+            Optional<SettingsQueries> source =
+                    configNumber == 0 ? Optional.of(new SettingsQueries(session)) : Optional.empty();
+            Optional<ClusterSettings> settings = source.map(SettingsQueries::read);
+            Optional<List<ClientQuota>> quotas = source.map(SettingsQueries::quotas);
             ClusterConfig active = session.activeConfig(eraStatus);
             ObjectNode document = toJson(snapshot, eraStatus, replicas, origin);
             pending.ifPresent(plan -> document.set("pending", toJson(plan, snapshot)));

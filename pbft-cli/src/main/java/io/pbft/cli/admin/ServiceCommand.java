@@ -6,7 +6,7 @@ import io.pbft.cli.governance.AppendOption;
 import io.pbft.cli.service.NewProjectCommand;
 import io.pbft.cli.support.CommandGroup;
 import io.pbft.cli.support.CommandResult;
-import io.pbft.client.admin.internal.SettingsChanges;
+import io.pbft.client.admin.internal.SettingsQueries;
 import io.pbft.protocol.BuiltInService;
 import io.pbft.protocol.governance.Action;
 import java.util.List;
@@ -36,12 +36,12 @@ public final class ServiceCommand extends CommandGroup {
 
         CommandResult setEnabled(boolean enabled) {
             BuiltInService service = ServiceNames.parse("NAME", name);
-            Action change = SettingsChanges.withService(authority().settings(), service, enabled);
+            Action change = SettingsQueries.withService(authority().settings(), service, enabled);
             return authority()
                     .submit(
                             List.of(change),
                             _ -> results()
-                                    .settings(new SettingsChanges(authority().connection()).read()));
+                                    .settings(new SettingsQueries(authority().connection()).read()));
         }
     }
 

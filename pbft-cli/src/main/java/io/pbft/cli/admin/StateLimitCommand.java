@@ -2,7 +2,7 @@ package io.pbft.cli.admin;
 
 import io.pbft.cli.governance.AppendOption;
 import io.pbft.cli.support.CommandResult;
-import io.pbft.client.admin.internal.SettingsChanges;
+import io.pbft.client.admin.internal.SettingsQueries;
 import io.pbft.protocol.governance.Action;
 import io.pbft.support.CliException;
 import java.util.List;
@@ -36,11 +36,11 @@ public final class StateLimitCommand extends AdminCommand {
     @Override
     protected CommandResult run() {
         long bytes = parseSize("SIZE", size);
-        Action change = SettingsChanges.withLimit(authority().settings(), bytes);
+        Action change = SettingsQueries.withLimit(authority().settings(), bytes);
         return authority()
                 .submit(
                         List.of(change),
-                        _ -> results().settings(new SettingsChanges(authority().connection()).read()));
+                        _ -> results().settings(new SettingsQueries(authority().connection()).read()));
     }
 
     /** Parses the value of an option or parameter, and returns 0 for {@code none}. */

@@ -5,7 +5,7 @@ import com.fasterxml.jackson.databind.node.ObjectNode;
 import io.pbft.cli.governance.Authority;
 import io.pbft.cli.support.CommandGroup;
 import io.pbft.cli.support.CommandResult;
-import io.pbft.client.admin.internal.TimerChanges;
+import io.pbft.client.admin.internal.TimerQueries;
 import io.pbft.crypto.Bytes;
 import io.pbft.protocol.governance.Action;
 import io.pbft.protocol.membership.TimerInfo;
@@ -55,7 +55,7 @@ public final class TimerCommand extends CommandGroup {
             try (AdminSession session = options.connect()) {
                 owner.ifPresent(client -> session.requireClient(session.readRegistry(), client));
                 List<TimerInfo> timers =
-                        new TimerChanges(session).list(timer -> owner.isEmpty() || owner.get() == timer.client());
+                        new TimerQueries(session).list(timer -> owner.isEmpty() || owner.get() == timer.client());
                 return describe(timers).print(spec.commandLine().getOut(), options.json());
             }
         }

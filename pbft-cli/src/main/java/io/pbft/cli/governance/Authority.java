@@ -5,7 +5,7 @@ import io.pbft.cli.support.CommandResult;
 import io.pbft.client.admin.internal.AdminConnection;
 import io.pbft.client.admin.internal.Outcome;
 import io.pbft.client.admin.internal.Reconfiguration;
-import io.pbft.client.admin.internal.SettingsChanges;
+import io.pbft.client.admin.internal.SettingsQueries;
 import io.pbft.crypto.PublicKey;
 import io.pbft.protocol.ClusterConfig;
 import io.pbft.protocol.ClusterConfig.ReplicaInfo;
@@ -156,7 +156,7 @@ public abstract class Authority implements AutoCloseable {
 
     /** Returns the settings to which a change of the settings applies. */
     public Action.ChangeSettings settings() {
-        return new SettingsChanges(connection()).unchanged();
+        return new SettingsQueries(connection()).unchanged();
     }
 
     /** Returns an unused ID. It prefers an ID above those in use, so that IDs are rarely reused. */

@@ -14,7 +14,7 @@ import io.pbft.client.admin.internal.ProposalStatusQuery;
 import io.pbft.client.admin.internal.Proposals;
 import io.pbft.client.admin.internal.Reconfiguration;
 import io.pbft.client.admin.internal.ServiceActivation;
-import io.pbft.client.admin.internal.SettingsChanges;
+import io.pbft.client.admin.internal.SettingsQueries;
 import io.pbft.client.admin.internal.SignedChanges;
 import io.pbft.client.admin.internal.SnapshotReader;
 import io.pbft.client.admin.internal.review.Review;
@@ -220,7 +220,7 @@ public final class AdminClient implements AutoCloseable {
 
     /** Returns the limit on the state's size, the size itself, and the disabled services. */
     public ClusterSettings settings() {
-        return new SettingsChanges(connection).read();
+        return new SettingsQueries(connection).read();
     }
 
     /**
@@ -230,7 +230,7 @@ public final class AdminClient implements AutoCloseable {
      * @param limitBytes the limit, which may be below the current size, or 0 to remove it
      */
     public void setStateLimit(long limitBytes) {
-        apply(_ -> List.of(SettingsChanges.withLimit(new SettingsChanges(connection).unchanged(), limitBytes)));
+        apply(_ -> List.of(SettingsQueries.withLimit(new SettingsQueries(connection).unchanged(), limitBytes)));
     }
 
     /** Returns the grants under which organizations manage their own clients; see {@link Action.UseGrant}. */
@@ -249,7 +249,7 @@ public final class AdminClient implements AutoCloseable {
 
     /** Returns the clients' storage quotas with their usage, in order of the client IDs. */
     public List<ClientQuota> quotas() {
-        return new SettingsChanges(connection).quotas();
+        return new SettingsQueries(connection).quotas();
     }
 
     /**
@@ -267,7 +267,7 @@ public final class AdminClient implements AutoCloseable {
      * a setting, like {@link #setStateLimit}.
      */
     public void setServiceEnabled(BuiltInService service, boolean enabled) {
-        apply(_ -> List.of(SettingsChanges.withService(new SettingsChanges(connection).unchanged(), service, enabled)));
+        apply(_ -> List.of(SettingsQueries.withService(new SettingsQueries(connection).unchanged(), service, enabled)));
     }
 
     /**

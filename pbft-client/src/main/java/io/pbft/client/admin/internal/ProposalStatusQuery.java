@@ -75,7 +75,7 @@ public record ProposalStatusQuery(AdminConnection connection, Proposal proposal)
         }
         return switch (proposal.actions(Action.Service.class).getFirst()) {
             case Action.ChangeSettings change ->
-                new SettingsChanges(connection).read().revision() > change.revision();
+                new SettingsQueries(connection).read().revision() > change.revision();
             case Action.ActivateService activate -> version(service(activate.service())) > activate.fromVersion();
             case Action.ChangeJar change -> {
                 Optional<Entry> now = service(change.next().service());
@@ -103,7 +103,7 @@ public record ProposalStatusQuery(AdminConnection connection, Proposal proposal)
         }
         return switch (proposal.actions(Action.Service.class).getFirst()) {
             case Action.ChangeSettings change -> {
-                ClusterSettings now = new SettingsChanges(connection).read();
+                ClusterSettings now = new SettingsQueries(connection).read();
                 boolean matches = now.limitBytes() == change.limitBytes()
                         && now.disabled().equals(change.disabled());
                 yield outcome(now.revision(), change.revision() + 1, matches);

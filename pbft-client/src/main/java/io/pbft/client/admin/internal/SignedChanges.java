@@ -238,7 +238,7 @@ public final class SignedChanges {
         connection.requireClient(registry, id);
         connection.requireSignatures(registry);
         if (!dryRun) {
-            long revision = new SettingsChanges(connection).read().revision();
+            long revision = new SettingsQueries(connection).read().revision();
             connection.changeQuota(new QuotaChange(revision, id, bytes, AdminConnection.validUntilMillis()));
         }
         return Outcome.of(!dryRun);
@@ -259,7 +259,7 @@ public final class SignedChanges {
         if (dryRun) {
             return;
         }
-        SettingsChanges settings = new SettingsChanges(connection);
+        SettingsQueries settings = new SettingsQueries(connection);
         ClusterSettings now = settings.read();
         if (change.limitBytes() != now.limitBytes() || !change.disabled().equals(now.disabled())) {
             connection.changeSettings(new SettingsChange(
@@ -274,7 +274,7 @@ public final class SignedChanges {
     /** Returns the number of cancelled timers. An empty name selects all timers of the client. */
     private long cancelTimers(int client, String name) {
         if (dryRun) {
-            return new TimerChanges(connection)
+            return new TimerQueries(connection)
                     .list(timer -> timer.client() == client && (name.isEmpty() || name.equals(timer.name())))
                     .size();
         }

@@ -64,13 +64,13 @@ public final class SnapshotReader {
                                 || raisesLevel
                                 || (hasCharter && has(Action.CancelTimers.class)),
                         this::clients),
-                readIf(setsQuota, new SettingsChanges(connection)::quotas),
+                readIf(setsQuota, new SettingsQueries(connection)::quotas),
                 readIf(changesOwnedClients, this::grants),
                 readIf(has(Action.SetLedgerBudget.class), this::ledgerBudgets),
                 has(Action.Admit.class) || has(Action.RestoreIdentity.class)
                         ? new ReservationQueries(connection).read().map(AdminResult.Reservations::identities)
                         : Optional.empty(),
-                readIf(has(Action.ChangeSettings.class), new SettingsChanges(connection)::read),
+                readIf(has(Action.ChangeSettings.class), new SettingsQueries(connection)::read),
                 replicas.filter(reports ->
                                 reports.byId().size() >= cluster.quorum().weak())
                         .map(reports -> ClusterSnapshot.confirmedServices(

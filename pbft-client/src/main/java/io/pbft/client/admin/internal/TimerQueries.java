@@ -9,10 +9,10 @@ import java.util.List;
 import java.util.function.Predicate;
 
 /** Lists the timers that clients have set. */
-public final class TimerChanges {
+public final class TimerQueries {
     private final AdminConnection connection;
 
-    public TimerChanges(AdminConnection connection) {
+    public TimerQueries(AdminConnection connection) {
         this.connection = connection;
     }
 

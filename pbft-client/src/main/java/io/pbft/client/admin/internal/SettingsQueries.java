@@ -12,11 +12,11 @@ import java.util.List;
 import java.util.Set;
 
 /** Reads the cluster's settings and the clients' quotas, and derives the actions that change the settings. */
-public final class SettingsChanges {
+public final class SettingsQueries {
 
     private final AdminConnection connection;
 
-    public SettingsChanges(AdminConnection connection) {
+    public SettingsQueries(AdminConnection connection) {
         this.connection = connection;
     }
 
