@@ -16,7 +16,7 @@ import java.util.Set;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
 
-/** Checks the two parts of an action that the compiler cannot check: its decoding, and its type for stored jars. */
+/** Checks each action's decoding and its type for stored jars, because the compiler cannot check those. */
 class ActionTest {
     private static final ClientRecord CLIENT = new ClientRecord(key("client"), "billing", "a", Rights.ALL);
 
