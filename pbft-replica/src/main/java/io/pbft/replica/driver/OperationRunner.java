@@ -372,16 +372,7 @@ final class OperationRunner {
                 shortResult(settings.applyChange(change, approvals.isEmpty()));
             case ApprovedChange(TimerCancellation order, var _) -> {
                 versions.useActiveJars();
-                yield runInView(
-                        client,
-                        budgetMeter,
-                        events,
-                        view -> new AdminResult.ChangeResult(
-                                AdminResult.Verdict.DONE,
-                                view.sizeLimit()
-                                        .chargeTo(
-                                                order.client(),
-                                                () -> timers(view, client).cancel(order))));
+                yield runInView(client, budgetMeter, events, view -> cancelTimers(order, view, client));
             }
             case AdminOperation.ReadSettings _ -> shortResult(new AdminResult.Settings(settings.get()));
             case AdminOperation.ListQuotas(int fromId) ->
@@ -400,6 +391,12 @@ final class OperationRunner {
     /** Returns a result that is too short to count against the result budget. */
     private static Input.Result shortResult(AdminResult result) {
         return new Input.Result(Outcome.EXECUTED, result.encode());
+    }
+
+    private AdminResult cancelTimers(TimerCancellation order, OperationView view, int client) {
+        TimerAdministration timers = timers(view, client);
+        int cancelled = view.sizeLimit().chargeTo(order.client(), () -> timers.cancel(order));
+        return new AdminResult.ChangeResult(AdminResult.Verdict.DONE, cancelled);
     }
 
     private TimerAdministration timers(OperationView view, int client) {

@@ -11,7 +11,7 @@ import java.util.Optional;
  * A change of a service's pinned jar, in the form that administrators sign. It cannot take effect twice, because the
  * versions of a service only increase, even across a retirement.
  *
- * <p>The result has the service's version.
+ * <p>The result contains the service's version.
  *
  * @param validUntilMillis the agreed time at which the change expires, in milliseconds since 1970
  */

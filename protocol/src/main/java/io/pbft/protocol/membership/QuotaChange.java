@@ -8,7 +8,7 @@ import java.util.List;
 /**
  * A change of one client's {@link io.pbft.protocol.ClientQuota}, in the form that administrators sign.
  *
- * <p>The result has the revision of the settings.
+ * <p>The result contains the revision of the settings.
  *
  * @param revision the revision of the cluster's settings. The change has no effect on any other, which prevents replays
  * @param limitBytes the new limit, or 0 to remove the quota and discard its usage

@@ -9,7 +9,7 @@ import io.pbft.protocol.wire.WireWriter;
  * A switch to a different version of the application's state machine, in the form that administrators sign. It names
  * the version that it replaces and has no effect if that version is no longer active, which prevents replays.
  *
- * <p>The result has the active version. A target version of 0 only queries that version.
+ * <p>The result contains the active version. A target version of 0 only queries that version.
  *
  * @param service the name of the service
  * @param validUntilMillis the agreed time at which the change expires, in milliseconds since 1970

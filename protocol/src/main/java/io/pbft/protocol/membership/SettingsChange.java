@@ -8,7 +8,7 @@ import java.util.Set;
 /**
  * A change of the {@link io.pbft.protocol.ClusterSettings}, in the form that administrators sign.
  *
- * <p>The result has the revision of the settings.
+ * <p>The result contains the revision of the settings.
  *
  * @param revision the revision that it replaces. It has no effect on any other revision, which prevents replays
  * @param limitBytes the limit on the state's size, or 0 for none

@@ -10,7 +10,8 @@ import io.pbft.protocol.wire.WireWriter;
 /**
  * An administrator's order to cancel timers of one client, in all services.
  *
- * <p>It cancels a bounded number of timers, and the result has that number. The administrator repeats it until the number is 0.
+ * <p>One order cancels a bounded number of timers, and the result contains that number. The administrator repeats the order
+ * until the number is 0.
  *
  * @param name the name of the timer; empty for all timers of the client
  * @param validUntilMillis the agreed time after which the order has no effect, in milliseconds since 1970
