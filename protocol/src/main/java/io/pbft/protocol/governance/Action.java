@@ -39,17 +39,32 @@ public sealed interface Action {
     /** An action of the kind {@link Kind#ERA}. */
     @ApiStatus.Internal
     @SuppressWarnings("exports")
-    sealed interface Era extends Action {}
+    sealed interface Era extends Action {
+        @Override
+        default ActionType type() {
+            return ActionType.Era.valueOf(constantName(this));
+        }
+    }
 
     /** An action of the kind {@link Kind#CLIENT}. */
     @ApiStatus.Internal
     @SuppressWarnings("exports")
-    sealed interface Client extends Action {}
+    sealed interface Client extends Action {
+        @Override
+        default ActionType type() {
+            return ActionType.Client.valueOf(constantName(this));
+        }
+    }
 
     /** An action of the kind {@link Kind#SERVICE}. */
     @ApiStatus.Internal
     @SuppressWarnings("exports")
-    sealed interface Service extends Action {}
+    sealed interface Service extends Action {
+        @Override
+        default ActionType type() {
+            return ActionType.Service.valueOf(constantName(this));
+        }
+    }
 
     default Kind kind() {
         return switch (this) {
@@ -64,13 +79,10 @@ public sealed interface Action {
      *
      * @throws IllegalArgumentException if the action is newer than {@link ActionType}
      */
-    default ActionType type() {
-        String name = getClass().getSimpleName().replaceAll("\\B[A-Z]", "_$0").toUpperCase(Locale.ROOT);
-        return switch (this) {
-            case Era _ -> ActionType.Era.valueOf(name);
-            case Client _ -> ActionType.Client.valueOf(name);
-            case Service _ -> ActionType.Service.valueOf(name);
-        };
+    ActionType type();
+
+    private static String constantName(Action action) {
+        return action.getClass().getSimpleName().replaceAll("\\B[A-Z]", "_$0").toUpperCase(Locale.ROOT);
     }
 
     /** Adds an organization. {@link AddReplica} adds its replicas. */
