@@ -27,14 +27,11 @@ import io.pbft.protocol.membership.AdminResult.Verdict;
 import io.pbft.protocol.membership.Change;
 import io.pbft.protocol.membership.Feature;
 import io.pbft.protocol.membership.FeatureLevel;
-import io.pbft.protocol.membership.JarChange;
 import io.pbft.protocol.membership.Plan;
-import io.pbft.protocol.membership.QuotaChange;
 import io.pbft.protocol.membership.Registration;
 import io.pbft.protocol.membership.ReplicaSummary;
 import io.pbft.protocol.membership.ServiceChange;
-import io.pbft.protocol.membership.SettingsChange;
-import io.pbft.protocol.membership.TimerCancellation;
+import io.pbft.protocol.membership.SignableChange;
 import io.pbft.protocol.message.CheckpointCertificate;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -357,24 +354,12 @@ public class AdminConnection implements AutoCloseable {
 
     /** Submits a service change, and returns the version that is active afterwards. */
     protected int submitServiceChange(ServiceChange change) {
-        return Math.toIntExact(submit(change.approve(cluster.clusterId(), currentSigners())));
+        return Math.toIntExact(submitChange(change));
     }
 
-    /** Cancels as many matching timers as one operation may, and returns their number. */
-    long cancelTimers(TimerCancellation order) {
-        return submit(order.approve(cluster.clusterId(), currentSigners()));
-    }
-
-    void changeSettings(SettingsChange change) {
-        submit(change.approve(cluster.clusterId(), currentSigners()));
-    }
-
-    void changeJar(JarChange change) {
-        submit(change.approve(cluster.clusterId(), currentSigners()));
-    }
-
-    void changeQuota(QuotaChange change) {
-        submit(change.approve(cluster.clusterId(), currentSigners()));
+    /** Signs and submits a change, and returns the number in its result. */
+    long submitChange(SignableChange change) {
+        return submit(change.approve(cluster.clusterId(), currentSigners()));
     }
 
     /**

@@ -131,7 +131,7 @@ public final class JarManager {
         requireSupported(change, featureLevel());
         requireReady(change.next());
         if (!dryRun) {
-            connection.changeJar(new JarChange(change, AdminConnection.validUntilMillis()));
+            connection.submitChange(new JarChange(change, AdminConnection.validUntilMillis()));
         }
     }
 

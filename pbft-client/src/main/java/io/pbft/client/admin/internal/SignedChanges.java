@@ -239,7 +239,7 @@ public final class SignedChanges {
         connection.requireSignatures(registry);
         if (!dryRun) {
             long revision = new SettingsQueries(connection).read().revision();
-            connection.changeQuota(new QuotaChange(revision, id, bytes, AdminConnection.validUntilMillis()));
+            connection.submitChange(new QuotaChange(revision, id, bytes, AdminConnection.validUntilMillis()));
         }
         return Outcome.of(!dryRun);
     }
@@ -262,7 +262,7 @@ public final class SignedChanges {
         SettingsQueries settings = new SettingsQueries(connection);
         ClusterSettings now = settings.read();
         if (change.limitBytes() != now.limitBytes() || !change.disabled().equals(now.disabled())) {
-            connection.changeSettings(new SettingsChange(
+            connection.submitChange(new SettingsChange(
                     change.revision(), change.limitBytes(), change.disabled(), AdminConnection.validUntilMillis()));
         }
         // Each batch measures a part of the state, so these requests also make an idle cluster finish.
@@ -282,7 +282,7 @@ public final class SignedChanges {
         long cancelled;
         do {
             cancelled =
-                    connection.cancelTimers(new TimerCancellation(client, name, AdminConnection.validUntilMillis()));
+                    connection.submitChange(new TimerCancellation(client, name, AdminConnection.validUntilMillis()));
             total += cancelled;
             // One round removes a name from all services. More rounds would race with a client that renews its lease.
         } while (cancelled > 0 && name.isEmpty());
