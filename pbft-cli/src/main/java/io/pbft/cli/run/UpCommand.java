@@ -464,7 +464,7 @@ public final class UpCommand implements Callable<Integer> {
         try (AdminClient admin = connect(directory, cluster)) {
             active = admin.activeJars();
         } catch (AdminException | PbftException | KeyFiles.KeyFileException e) {
-            printMessage("Warning: Cannot check that the cluster runs the jars that --service names: " + e.getMessage()
+            printMessage("Note: Cannot check that the cluster runs the jars that --service names: " + e.getMessage()
                     + ". Compare their digests with the output of 'pbft status'.");
             return;
         }
