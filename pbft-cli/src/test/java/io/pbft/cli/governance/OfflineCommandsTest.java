@@ -9,6 +9,7 @@ import io.pbft.cli.ClusterFixture;
 import io.pbft.cli.CommandRun;
 import io.pbft.cli.cluster.ClusterDirectory;
 import io.pbft.cli.cluster.UnassignedKeyStore;
+import io.pbft.cli.service.ClockShop;
 import io.pbft.cli.service.CostlyShop;
 import io.pbft.cli.service.TestJars;
 import io.pbft.crypto.Bytes;
@@ -25,10 +26,8 @@ import io.pbft.protocol.governance.ClientRecord;
 import io.pbft.protocol.governance.Grant;
 import io.pbft.protocol.governance.Proposal;
 import io.pbft.protocol.service.JarVersion;
-import io.pbft.protocol.service.Query;
 import io.pbft.protocol.service.WorkLimits;
 import io.pbft.replica.service.PinnedJar;
-import io.pbft.replica.service.TypedService;
 import io.pbft.support.text.Json;
 import java.io.IOException;
 import java.io.InputStream;
@@ -682,16 +681,6 @@ class OfflineCommandsTest {
                 .contains("has a veto", "reads the clock");
         assertThat(orgs.run("acme", "proposal approve --accept-risks", change, "--jar", jar))
                 .contains("PBFT APPROVAL");
-    }
-
-    /** A service that is not deterministic. */
-    public static final class ClockShop extends TypedService {
-        public record Now() implements Query<Long> {}
-
-        public ClockShop() {
-            super("shop");
-            onQuery(Now.class, (_, _) -> System.nanoTime());
-        }
     }
 
     @Test
