@@ -63,9 +63,11 @@ class PinnedJarIT {
         TestJars.pinned(temp, 1, "corrected");
 
         try (PbftProcess up = PbftProcess.start(command)) {
-            assertThat(up.awaitErr(line -> line.matches("pbft: .*|.* are up.*")))
-                    .contains(active, TestJars.sha256(jar), "different --dir", "pbft service activate");
-            assertThat(up.result().exit()).isEqualTo(Exit.USAGE);
+            PbftProcess.Result refused = up.result();
+            assertThat(refused.exit()).isEqualTo(Exit.USAGE);
+            assertThat(refused.err())
+                    .contains(active, TestJars.sha256(jar), "different --dir", "pbft service activate")
+                    .doesNotContain("replicas are up");
         }
     }
 
