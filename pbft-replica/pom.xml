@@ -15,7 +15,7 @@
     <test.jvm.locale>${test.jvm.unusual}</test.jvm.locale>
     <forkCount>2</forkCount>
     <fixtures.replica>pbft-replica/src/fixtures/java</fixtures.replica>
-    <fixtures.state>checkpoint/src/fixtures/java</fixtures.state>
+    <fixtures.state>pbft-service/src/fixtures/java</fixtures.state>
     <test.jvm.compiler>${test.jvm.optimizing}</test.jvm.compiler>
   </properties>
 

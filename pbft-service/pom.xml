@@ -13,6 +13,7 @@
   <properties>
     <module.name>io.pbft.service</module.name>
     <test.jvm.locale>${test.jvm.unusual}</test.jvm.locale>
+    <fixtures.state>pbft-service/src/fixtures/java</fixtures.state>
   </properties>
 
   <dependencies>

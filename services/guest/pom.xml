@@ -13,7 +13,7 @@
 
   <properties>
     <module.name>io.pbft.guest</module.name>
-    <fixtures.state>checkpoint/src/fixtures/java</fixtures.state>
+    <fixtures.state>pbft-service/src/fixtures/java</fixtures.state>
     <fixtures.assembler>services/guest/src/fixtures/java</fixtures.assembler>
     <!-- The futures of Netty's writes and closes can be ignored: a failed write closes the channel, which is handled. -->
     <errorprone.module.checks>-Xep:FutureReturnValueIgnored:OFF</errorprone.module.checks>
