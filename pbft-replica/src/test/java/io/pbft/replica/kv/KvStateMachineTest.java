@@ -4,8 +4,8 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.pbft.checkpoint.State;
-import io.pbft.checkpoint.store.MemoryStateStore;
 import io.pbft.checkpoint.testing.ForwardingState;
+import io.pbft.checkpoint.testing.MapState;
 import io.pbft.crypto.Bytes;
 import io.pbft.crypto.Digest;
 import io.pbft.protocol.Emitted;
@@ -29,7 +29,7 @@ class KvStateMachineTest {
     private final KvStateMachine machine = new KvStateMachine();
     private final List<String> events = new ArrayList<>();
 
-    private final State state = new ForwardingState(new MemoryStateStore(new MemoryStateStore.Disk()).state()) {
+    private final State state = new ForwardingState(new MapState()) {
         @Override
         public void emit(Bytes key, Bytes body) {
             KvEvent event = KvEvent.of(new Emitted(Place.START, 0, 0, key, body));

@@ -4,7 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.pbft.checkpoint.State;
-import io.pbft.checkpoint.store.MemoryStateStore;
+import io.pbft.checkpoint.testing.MapState;
 import io.pbft.crypto.Bytes;
 import io.pbft.protocol.Limits;
 import io.pbft.protocol.Rights;
@@ -25,7 +25,7 @@ class LayersTest {
     private static final Bytes KEY = Bytes.utf8("key");
     private static final Timer.Ask ASK = new Timer.Ask("t");
 
-    private final State state = new MemoryStateStore(new MemoryStateStore.Disk()).state();
+    private final State state = new MapState();
     private final StateMachine machine =
             Bundles.over(Timers.over(Services.of(new KvStateMachine()).with("kv", new KvStateMachine())));
 

@@ -5,9 +5,9 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.pbft.checkpoint.State;
 import io.pbft.checkpoint.StateView;
-import io.pbft.checkpoint.store.MemoryStateStore;
 import io.pbft.checkpoint.testing.AccessCounter;
 import io.pbft.checkpoint.testing.ForwardingState;
+import io.pbft.checkpoint.testing.MapState;
 import io.pbft.crypto.Bytes;
 import io.pbft.crypto.Digest;
 import io.pbft.protocol.Rights;
@@ -41,7 +41,7 @@ class ServicesTest {
     private final Services services = Services.of(new KeyListingService())
             .with("a", new KeyListingService())
             .with("ab", new KeyListingService());
-    private final State state = new MemoryStateStore(new MemoryStateStore.Disk()).state();
+    private final State state = new MapState();
 
     @Test
     void eachServiceSeesOnlyItsOwnKeys() {

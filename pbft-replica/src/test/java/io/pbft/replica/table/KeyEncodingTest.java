@@ -4,7 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.pbft.checkpoint.State;
-import io.pbft.checkpoint.store.MemoryStateStore;
+import io.pbft.checkpoint.testing.MapState;
 import io.pbft.crypto.Bytes;
 import java.time.DayOfWeek;
 import java.time.Instant;
@@ -31,7 +31,7 @@ class KeyEncodingTest {
     private static final Key KEY = new Key("a b#", 7, Instant.parse("2026-01-31T12:00:00.500Z"), Bytes.fromHex("00ff"));
     private static final String PARTS = "a%20b%23#0000000000000000007#2026-01-31T12:00:00.500000000Z#00ff#";
 
-    private final State state = new MemoryStateStore(new MemoryStateStore.Disk()).state();
+    private final State state = new MapState();
 
     private static String encode(Object value) {
         return KeyType.of(value.getClass()).encode(value).toUtf8();

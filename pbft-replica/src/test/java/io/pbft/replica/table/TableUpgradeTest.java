@@ -4,8 +4,8 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.pbft.checkpoint.State;
-import io.pbft.checkpoint.store.MemoryStateStore;
 import io.pbft.checkpoint.testing.AccessCounter;
+import io.pbft.checkpoint.testing.MapState;
 import io.pbft.crypto.Bytes;
 import java.util.List;
 import java.util.Optional;
@@ -40,7 +40,7 @@ class TableUpgradeTest {
     private static final Table<Integer, Account> PLAIN =
             Table.of("accounts", Account.class, Integer.class, Account::id);
 
-    private final State state = new MemoryStateStore(new MemoryStateStore.Disk()).state();
+    private final State state = new MapState();
 
     private static Table<Integer, Account> with(Index<Account> index) {
         return Table.of("accounts", Account.class, Integer.class, Account::id, index);

@@ -3,7 +3,7 @@ package io.pbft.replica.service;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import io.pbft.checkpoint.State;
+import io.pbft.checkpoint.testing.MapState;
 import io.pbft.crypto.Bytes;
 import io.pbft.protocol.service.Bundle;
 import io.pbft.protocol.service.Command;
@@ -13,7 +13,6 @@ import io.pbft.replica.table.Index;
 import io.pbft.replica.table.Table;
 import java.util.List;
 import java.util.Optional;
-import java.util.TreeMap;
 import org.junit.jupiter.api.Test;
 
 /** Uses this module without {@code pbft-replica}, as a project that has no other dependency does. */
@@ -43,38 +42,12 @@ class WithoutHostTest {
         Bytes bundle = Bundle.of(List.of(
                 TypedOperations.encode(new Book(new Seat("1", "ann"))),
                 TypedOperations.encode(new Book(new Seat("2", "ann")))));
-        assertThat(Bundles.over(new Theatre().create()).apply(Operation.of(bundle), new MapState(new TreeMap<>())))
+        assertThat(Bundles.over(new Theatre().create()).apply(Operation.of(bundle), new MapState()))
                 .isEqualTo(Bundle.ofResults(List.of(Bytes.utf8("1"), Bytes.utf8("2"))));
     }
 
     @Test
     void loadingAJarNamesTheMissingDependency() {
         assertThatThrownBy(() -> PinnedJar.of("theatre", 1, Theatre::new)).hasMessageContaining("io.pbft:pbft-replica");
-    }
-
-    private record MapState(TreeMap<Bytes, Bytes> entries) implements State {
-        @Override
-        public Optional<Bytes> get(Bytes key) {
-            return Optional.ofNullable(entries.get(key));
-        }
-
-        @Override
-        public List<Entry> scan(Bytes prefix, Bytes from, int limit) {
-            return entries.tailMap(from).entrySet().stream()
-                    .filter(entry -> entry.getKey().startsWith(prefix))
-                    .limit(limit)
-                    .map(entry -> new Entry(entry.getKey(), entry.getValue()))
-                    .toList();
-        }
-
-        @Override
-        public void put(Bytes key, Bytes value) {
-            entries.put(key, value);
-        }
-
-        @Override
-        public boolean delete(Bytes key) {
-            return entries.remove(key) != null;
-        }
     }
 }
