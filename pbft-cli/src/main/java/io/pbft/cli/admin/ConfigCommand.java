@@ -82,23 +82,17 @@ public final class ConfigCommand implements Callable<Integer> {
             RegistrySnapshot snapshot = readSnapshot(session);
             AdminResult.EraStatus eraStatus = session.eraStatus();
             Origin origin = configNumber == 0 ? Origin.NOT_QUERIED : readOrigin(session);
-            boolean showsCharter = configNumber == 0
-                    && session.activeConfig(eraStatus).charter().exists();
-            // A past configuration lists replicas only if it was created by a plan or the cluster is still in era 0.
-            List<ReplicaInfo> replicas = origin.plan().isPresent()
-                    ? origin.plan().get().replicas()
-                    : configNumber == 0 || eraStatus.number() == 0
-                            ? session.activeConfig(eraStatus).replicas()
-                            : List.of();
+            ClusterConfig active = session.activeConfig(eraStatus);
+            boolean showsCharter = configNumber == 0 && active.charter().exists();
+            List<ReplicaInfo> replicas = replicas(active, origin);
             Optional<PendingPlan> pending = eraStatus
                     .waitingPlan()
                     .filter(approved -> configNumber == 0)
-                    .map(approved -> new PendingPlan(approved, session.activeConfig(eraStatus)));
+                    .map(approved -> new PendingPlan(approved, active));
             Optional<SettingsQueries> source =
                     configNumber == 0 ? Optional.of(new SettingsQueries(session)) : Optional.empty();
             Optional<ClusterSettings> settings = source.map(SettingsQueries::read);
             Optional<List<ClientQuota>> quotas = source.map(SettingsQueries::quotas);
-            ClusterConfig active = session.activeConfig(eraStatus);
             ObjectNode document = toJson(snapshot, eraStatus, replicas, origin);
             pending.ifPresent(plan -> document.set("pending", toJson(plan, snapshot)));
             settings.ifPresent(current -> document.set("settings", SettingsReport.toJson(current)));
@@ -147,6 +141,14 @@ public final class ConfigCommand implements Callable<Integer> {
         }
         out.flush();
         return Exit.OK;
+    }
+
+    /** A past configuration lists replicas only if it was created by a plan or the cluster is still in era 0. */
+    private List<ReplicaInfo> replicas(ClusterConfig active, Origin origin) {
+        if (origin.plan().isPresent()) {
+            return origin.plan().get().replicas();
+        }
+        return configNumber == 0 || active.era().number() == 0 ? active.replicas() : List.of();
     }
 
     private static String heading(RegistrySnapshot snapshot, ClusterConfig active, boolean showsCharter) {

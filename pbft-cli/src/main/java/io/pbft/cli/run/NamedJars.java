@@ -20,7 +20,8 @@ record NamedJars(List<JarVersion> files, List<JarVersion> all) {
             Optional<JarVersion> rebuilt = findRebuild(files, jar).or(() -> findRebuild(all, jar));
             if (rebuilt.isPresent()) {
                 throw CliException.usage("--service: cannot run this build of " + jar.describe()
-                        + ", because the cluster has activated a different one and would keep running it. The active jar"
+                        + ", because the cluster has activated a different one and would keep running it."
+                        + " The active jar"
                         + " has sha256 " + jar.digest().toHex() + ", and yours has "
                         + rebuilt.get().digest().toHex() + ". Either start a new cluster in a different --dir, or keep"
                         + " the data: build the jar as version " + (jar.version() + 1)

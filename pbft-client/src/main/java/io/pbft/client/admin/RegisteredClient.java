@@ -2,8 +2,6 @@ package io.pbft.client.admin;
 
 import io.pbft.crypto.PublicKey;
 import io.pbft.protocol.Rights;
-import io.pbft.protocol.governance.ClientRecord;
-import org.jetbrains.annotations.ApiStatus;
 
 /**
  * A client in the cluster's replicated registry.
@@ -16,12 +14,5 @@ public record RegisteredClient(int id, PublicKey key, String name, Rights rights
     /** Creates a client without an owner. */
     public RegisteredClient(int id, PublicKey key, String name, Rights rights, boolean revoked) {
         this(id, key, name, rights, revoked, "");
-    }
-
-    /** Returns the client in the form that {@link io.pbft.protocol.governance.Action.UpdateClient} needs. */
-    @ApiStatus.Internal
-    @SuppressWarnings("exports")
-    public ClientRecord toRecord() {
-        return new ClientRecord(key, name, owner, rights);
     }
 }

@@ -86,7 +86,7 @@ public final class SnapshotReader {
                 replicas);
     }
 
-    /** Repeats the probe while the remaining replicas catch up with the ledger, because a busy replica is often slightly behind. */
+    /** Repeats the probe while the remaining replicas catch up with the ledger, because a busy replica often lags. */
     static ReplicaReports probe(
             ClusterConfig cluster, List<Integer> leaving, Supplier<Map<Integer, ReplicaSummary>> probe) {
         PollingBackoff poll = new PollingBackoff("interrupted while checking the ledgers. Nothing was changed");

@@ -9,7 +9,7 @@
  * <p>A change under a charter is a {@code Proposal} with a list of {@code Action}s. It takes this path:
  *
  * <ol>
- *   <li>An administrative command builds the actions. With {@code --propose}, its {@code ProposalAuthority} writes them to a file.
+ *   <li>A command builds the actions. With {@code --propose}, its {@code ProposalAuthority} writes them to a file.
  *   <li>Each organization reads the {@code ProposalReview}, which is derived from the bytes to sign, and signs them with its
  *       approval key. No replica takes part.
  *   <li>An operator submits the proposal and its approvals as an ordinary request, after {@code Proposals} has checked that
