@@ -44,11 +44,6 @@ public record ReplicaSummary(
         services = Collections.unmodifiableMap(new TreeMap<>(services));
     }
 
-    /** Creates a summary with only the services. */
-    public ReplicaSummary(boolean serving, Map<String, List<Integer>> services, ServiceReport serviceReport) {
-        this(serving, services, serviceReport, Optional.empty(), 0, "");
-    }
-
     /** Encodes a status query. */
     public static Bytes encodeQuery(long nonce) {
         return Bytes.wrap(

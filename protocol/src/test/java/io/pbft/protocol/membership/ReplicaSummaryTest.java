@@ -42,6 +42,6 @@ class ReplicaSummaryTest {
     }
 
     private static ReplicaSummary summary(boolean serving, Map<String, List<Integer>> services) {
-        return new ReplicaSummary(serving, services, ServiceReport.NONE);
+        return new ReplicaSummary(serving, services, ServiceReport.NONE, Optional.empty(), 0, "");
     }
 }

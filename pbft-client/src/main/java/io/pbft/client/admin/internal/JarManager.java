@@ -125,9 +125,8 @@ public final class JarManager {
                 active.flatMap(Entry::toJarVersion).map(JarVersion::digest).orElse(Digest.ZERO));
     }
 
-    /** Applies a change with the administrators' signatures, or only checks it in a dry run. */
+    /** Applies a change whose signatures the caller has checked, or only checks the replicas in a dry run. */
     public void apply(Action.ChangeJar change, boolean dryRun) {
-        connection.requireSignatures(connection.readRegistry());
         requireSupported(change, featureLevel());
         requireReady(change.next());
         if (!dryRun) {

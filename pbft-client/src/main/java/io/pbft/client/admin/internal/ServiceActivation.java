@@ -37,18 +37,14 @@ public final class ServiceActivation {
                 : Map.of();
     }
 
-    /** Uses replica statuses that the caller has already collected, and its reasons for the missing ones. */
-    public ServiceActivation(
-            AdminConnection connection,
-            String service,
-            ClusterConfig active,
-            Map<Integer, ReplicaSummary> summaries,
-            Map<Integer, String> probeProblems) {
+    /** Uses replica statuses that the caller has already collected. */
+    ServiceActivation(
+            AdminConnection connection, String service, ClusterConfig active, Map<Integer, ReplicaSummary> summaries) {
         this.connection = connection;
         this.service = service;
         this.activeConfig = active;
         this.replicaSummaries = summaries;
-        this.probeProblems = probeProblems;
+        this.probeProblems = Map.of();
     }
 
     public int activeVersion() {

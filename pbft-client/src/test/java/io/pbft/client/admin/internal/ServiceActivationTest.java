@@ -16,6 +16,7 @@ import io.pbft.protocol.membership.ReplicaSummary;
 import io.pbft.protocol.membership.ServiceReport;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.stream.IntStream;
 import org.junit.jupiter.api.Test;
 
@@ -39,7 +40,7 @@ class ServiceActivationTest {
                 1, summary(secondServes, UPGRADED),
                 2, summary(true, UPGRADED),
                 3, summary(true, UPGRADED));
-        new ServiceActivation(null, FeatureLevel.SERVICE, consortium, summaries, Map.of())
+        new ServiceActivation(null, FeatureLevel.SERVICE, consortium, summaries)
                 .requireInstalled(3, 4, "cannot activate");
     }
 
@@ -53,6 +54,6 @@ class ServiceActivationTest {
     }
 
     private static ReplicaSummary summary(boolean serving, Map<String, List<Integer>> services) {
-        return new ReplicaSummary(serving, services, ServiceReport.NONE);
+        return new ReplicaSummary(serving, services, ServiceReport.NONE, Optional.empty(), 0, "");
     }
 }
