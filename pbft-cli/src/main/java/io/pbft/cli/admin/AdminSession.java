@@ -32,6 +32,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.OptionalLong;
 import java.util.Set;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
@@ -49,6 +50,8 @@ public final class AdminSession extends AdminConnection implements KeyRotation.S
 
     /** The active era as read before this session rotated its own key, after which the replicas reject its requests. */
     private Optional<AdminResult.EraStatus> eraBeforeRotation = Optional.empty();
+
+    private OptionalLong firstEra = OptionalLong.empty();
 
     private AdminSession(ClusterDirectory clusterDirectory, ClusterConfig cluster, List<Bytes> keys, Duration timeout) {
         super(cluster, keys, timeout);
@@ -141,6 +144,20 @@ public final class AdminSession extends AdminConnection implements KeyRotation.S
             case ERA_DELAYED -> ". Find the cause with: pbft doctor" + dir + ". Then check with: pbft config" + dir;
             case INTERRUPTED -> ". Run 'pbft config' to check whether the change took effect";
         };
+    }
+
+    @Override
+    public AdminResult.EraStatus eraStatus() {
+        AdminResult.EraStatus status = super.eraStatus();
+        if (firstEra.isEmpty()) {
+            firstEra = OptionalLong.of(status.number());
+        }
+        return status;
+    }
+
+    /** Returns the first era that this session has read, on which a command has therefore based its actions and review. */
+    OptionalLong firstEra() {
+        return firstEra;
     }
 
     /** Starts a change that updates the cluster directory and reports its progress on {@code err}. */

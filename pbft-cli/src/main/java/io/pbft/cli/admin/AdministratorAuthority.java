@@ -19,6 +19,7 @@ import io.pbft.support.CliException;
 import java.nio.file.Files;
 import java.util.List;
 import java.util.Optional;
+import java.util.OptionalLong;
 import java.util.function.Consumer;
 import java.util.function.Function;
 import java.util.function.Supplier;
@@ -90,7 +91,7 @@ final class AdministratorAuthority extends Authority {
     @Override
     protected CommandResult commit(
             List<Action> actions, Optional<Proposal> proposal, Function<Outcome, CommandResult> report) {
-        return report.apply(sign(actions));
+        return report.apply(sign(actions, session.firstEra()));
     }
 
     /** A dry run only reviews the steps, because the checks of a step may depend on the earlier ones. */
@@ -98,13 +99,14 @@ final class AdministratorAuthority extends Authority {
     public CommandResult submitInSteps(List<Action> steps, Consumer<Action> onApplied, CommandResult done) {
         review(steps, Optional.empty(), List.of());
         for (Action step : dryRun ? List.<Action>of() : steps) {
-            sign(List.of(step));
+            // The earlier steps may take so long that a key renewal starts an era.
+            sign(List.of(step), OptionalLong.empty());
             onApplied.accept(step);
         }
         return done;
     }
 
-    private Outcome sign(List<Action> actions) {
+    private Outcome sign(List<Action> actions, OptionalLong reviewedEra) {
         Action first = actions.getFirst();
         if (first instanceof Action.AddReplica
                 || first instanceof Action.RemoveReplica
@@ -115,7 +117,7 @@ final class AdministratorAuthority extends Authority {
         ReconfigurationProgress progress = new ReconfigurationProgress(directory, options.err());
         Outcome outcome;
         try {
-            outcome = new SignedChanges(session, progress, files, text, dryRun).submit(actions);
+            outcome = new SignedChanges(session, progress, files, text, dryRun).submit(actions, reviewedEra);
         } catch (AdminException e) {
             throw e.reason() == AdminException.Reason.PROPOSAL_REQUIRED ? ProposeOptions.missingOption() : e;
         }

@@ -50,6 +50,8 @@ final class CannedCluster extends AdminConnection {
             new GrantStatus(new Grant("acme", List.of("kv"), SHOP, 9, 9, 9), List.of(0, 1), 2, Optional.of(0)),
             new GrantStatus(new Grant("cedar", List.of("notes"), OWN_ROWS, 9, 9, 9), List.of(), 0, Optional.empty()));
 
+    private long era;
+
     CannedCluster(OrganizationDirectory own) {
         super(
                 own.directory().readNewestConfig(),
@@ -62,6 +64,10 @@ final class CannedCluster extends AdminConnection {
         Consortium orgs = new Consortium(root);
         orgs.found(FourFounders.NAMES, FreePorts.reserveOn("127.0.0.1", 4), "--threshold 3 --parameter ledger=1");
         return new OrganizationDirectory(new ClusterDirectory(orgs.dir("acme")));
+    }
+
+    void startNextEra() {
+        era++;
     }
 
     @Override
@@ -79,7 +85,7 @@ final class CannedCluster extends AdminConnection {
                 switch (operation) {
                     case AdminOperation.ReadEraStatus _ ->
                         new AdminResult.EraStatus(
-                                0, Digest.ZERO, 0, Digest.ZERO, 0, Optional.empty(), 0, Optional.empty(), List.of());
+                                era, Digest.ZERO, 0, Digest.ZERO, 0, Optional.empty(), 0, Optional.empty(), List.of());
                     case AdminOperation.ReadSettings _ ->
                         new AdminResult.Settings(new ClusterSettings(0, 4 << 20, 3 << 20, false, Set.of()));
                     case AdminOperation.ListQuotas _ ->

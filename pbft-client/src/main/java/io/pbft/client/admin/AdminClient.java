@@ -17,6 +17,7 @@ import io.pbft.client.admin.internal.ServiceActivation;
 import io.pbft.client.admin.internal.SettingsQueries;
 import io.pbft.client.admin.internal.SignedChanges;
 import io.pbft.client.admin.internal.SnapshotReader;
+import io.pbft.client.admin.internal.review.ClusterSnapshot;
 import io.pbft.client.admin.internal.review.Review;
 import io.pbft.crypto.Bytes;
 import io.pbft.crypto.Ed25519;
@@ -44,6 +45,7 @@ import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
 import java.util.Optional;
+import java.util.OptionalLong;
 import java.util.function.Function;
 import java.util.stream.IntStream;
 import org.jetbrains.annotations.ApiStatus;
@@ -438,17 +440,20 @@ public final class AdminClient implements AutoCloseable {
         } catch (IllegalArgumentException e) {
             throw new AdminException(AdminException.Reason.INVALID_REQUEST, String.valueOf(e.getMessage()), e);
         }
-        review(actions);
+        OptionalLong reviewedEra = review(actions);
         return new SignedChanges(
                         connection, new Reconfiguration.Listener() {}, new SignedChanges.NodeFiles() {}, text, false)
-                .submit(actions);
+                .submit(actions, reviewedEra);
     }
 
-    private void review(List<Action> actions) {
-        if (!acceptsRisks) {
-            Review.of(actions, SnapshotReader.read(connection, actions), List.of())
-                    .requireNoRiskToData();
+    /** Returns the era in which the actions have no risk to data, or empty if this client accepts such risks. */
+    private OptionalLong review(List<Action> actions) {
+        if (acceptsRisks) {
+            return OptionalLong.empty();
         }
+        ClusterSnapshot snapshot = SnapshotReader.read(connection, actions);
+        Review.of(actions, snapshot, List.of()).requireNoRiskToData();
+        return OptionalLong.of(snapshot.cluster().era().number());
     }
 
     private Reconfiguration newReconfiguration() {

@@ -73,6 +73,13 @@ public final class Reconfiguration {
         return currentConfig;
     }
 
+    /** Fails as the replicas would for a plan that was built in a different era. */
+    void requireEra(long number) {
+        if (eraStatus.number() != number) {
+            throw connection.rejectionException(Verdict.OUTDATED, connection.localAdminRegistry());
+        }
+    }
+
     long configurationNumber() {
         return connection.readRegistry().configurationNumber();
     }

@@ -19,6 +19,7 @@ import io.pbft.protocol.membership.SettingsChange;
 import io.pbft.protocol.membership.TimerCancellation;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.OptionalLong;
 
 /**
  * Translates actions into the operations that administrators sign, and submits them. The commands and {@code AdminClient}
@@ -66,8 +67,11 @@ public final class SignedChanges {
     /**
      * Submits the actions in order, and returns the outcome of the last submission. Unlike a proposal, the list is not atomic.
      * Only the actions that start an era take effect together, in one plan that follows the other actions.
+     *
+     * @param reviewedEra the era from which the caller has derived or reviewed the actions. If that era has ended, no plan is
+     *     submitted, because it could undo a concurrent change, or have a risk that the review has not found
      */
-    public Outcome submit(List<Action> actions) {
+    public Outcome submit(List<Action> actions, OptionalLong reviewedEra) {
         Outcome outcome = Outcome.of(false);
         List<Action.Era> era = new ArrayList<>();
         for (Action action : actions) {
@@ -77,9 +81,12 @@ public final class SignedChanges {
                 case Action.Service change -> outcome = submit(change);
             }
         }
-        return era.isEmpty()
-                ? outcome
-                : new SignedPlan(new Reconfiguration(connection, progress), files, text, dryRun).submit(era);
+        if (era.isEmpty()) {
+            return outcome;
+        }
+        Reconfiguration change = new Reconfiguration(connection, progress);
+        reviewedEra.ifPresent(change::requireEra);
+        return new SignedPlan(change, files, text, dryRun).submit(era);
     }
 
     private Outcome submit(Action.Client action) {
