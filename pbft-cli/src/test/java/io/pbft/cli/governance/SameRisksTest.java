@@ -81,6 +81,7 @@ class SameRisksTest {
                 new Action.AddReplica("delta", new ReplicaInfo(4, "host", 5, ClusterDirectory.placeholderKey()));
         Action agent = new Action.SetRecoveryAgent(1, KEY);
         Action secondAgent = new Action.SetRecoveryAgent(2, ClusterDirectory.placeholderKey());
+        Action ownRows = new Action.SetGrant(new Grant("delta", List.of("bank"), rights("accounts#delta#"), 1, 1, 1));
         return Stream.of(
                 row(newcomer),
                 row(new Action.Expel("delta"), FIFTH_REPLICA, new Action.SetThreshold(2))
@@ -115,6 +116,8 @@ class SameRisksTest {
                 row(new Action.SetQuota(1, 1_024)),
                 row(new Action.SetLedgerBudget("acme", 0)),
                 row(grant("birch", "bank")),
+                row(ownRows, grant("birch", "bank")).risk(ACCESS, "data of delta"),
+                row(grant("birch", "bank"), ownRows).risk(ACCESS, "data of delta"),
                 row(grant("birch", "notes")).risk(ACCESS, "data of cedar"),
                 row(grant("birch", "bank", "kv")).risk(ACCESS, "without a prefix"),
                 row(grant("birch", "unknown")).risk(ACCESS, "without a prefix"),

@@ -34,6 +34,10 @@ final class AccessRisks {
     private record Scope(String owner, String source, Rights rights, List<String> services) {}
 
     private final List<Scope> scopes = new ArrayList<>();
+
+    /** The new scopes without a prefix, which also reach the prefixes that later actions set aside. */
+    private final List<Scope> unprefixed = new ArrayList<>();
+
     private final ClusterSnapshot snapshot;
     private final Findings findings;
 
@@ -91,6 +95,14 @@ final class AccessRisks {
             findings.explain("The prefix pbft/guests permits creating guests, which run on every replica.");
         }
         reviewOverlaps(added, widens);
+        if (widens) {
+            unprefixed.stream()
+                    .filter(earlier -> !earlier.owner().equals(added.owner()) && intrudes(earlier, added))
+                    .forEach(earlier -> findings.risk(ACCESS, describeOverlap(earlier, List.of(added))));
+            if (rights.prefixes().isEmpty()) {
+                unprefixed.add(added);
+            }
+        }
         scopes.add(new Scope(added.owner(), "an earlier action", rights, added.services()));
     }
 
