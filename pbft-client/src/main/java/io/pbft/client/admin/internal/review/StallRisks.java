@@ -117,12 +117,15 @@ public final class StallRisks {
                                 + " and cannot expel it. If they misbehave, they can forge results."));
             }
             if (owner.replicas().size() > quorum.faulty()) {
+                // With the count in the text, a further replica is a new risk instead of the accepted one.
                 risks.add(new Risk(
                         ACCESS,
                         "Organization " + owner.name()
                                 + " runs more replicas than may be faulty, so all others must"
-                                + " trust it. Propose to add replicas of other organizations,"
-                                + " or to replace some of its replicas."));
+                                + " trust it. It runs " + owner.replicas().size() + " replicas, but f is "
+                                + quorum.faulty()
+                                + ". Propose to add replicas of other organizations, or to replace some of its"
+                                + " replicas."));
             }
         }
         int threshold = charter.threshold();

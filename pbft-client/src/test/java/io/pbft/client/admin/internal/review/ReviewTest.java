@@ -9,6 +9,7 @@ import io.pbft.client.admin.internal.review.ClusterSnapshot.Service;
 import io.pbft.client.testing.TestCluster;
 import io.pbft.crypto.Bytes;
 import io.pbft.crypto.Digest;
+import io.pbft.crypto.Ed25519;
 import io.pbft.crypto.PublicKey;
 import io.pbft.protocol.ClientQuota;
 import io.pbft.protocol.ClusterConfig;
@@ -18,6 +19,8 @@ import io.pbft.protocol.ProtocolParameters;
 import io.pbft.protocol.Rights;
 import io.pbft.protocol.governance.Action;
 import io.pbft.protocol.governance.ClientRecord;
+import io.pbft.protocol.governance.Descriptor;
+import io.pbft.protocol.governance.Genesis;
 import io.pbft.protocol.membership.FeatureLevel;
 import io.pbft.protocol.membership.JarRules;
 import io.pbft.protocol.membership.ReplicaSummary;
@@ -29,6 +32,7 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
 import java.util.TreeMap;
+import java.util.stream.IntStream;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
@@ -131,6 +135,30 @@ class ReviewTest {
 
         assertThat(risks(new Action.SetParameter("sessionWindow", 8_192))).isEmpty();
         assertThat(risks(new Action.SetParameter("clockSkewMillis", 20))).hasSize(1);
+    }
+
+    @Test
+    void furtherReplicaOfAnOrganizationThatAlreadyExceedsFIsANewRisk() {
+        ClusterSnapshot snapshot = ClusterSnapshot.of(
+                Genesis.build(List.of(founder("acme", 1, 2), founder("birch", 3), founder("cedar", 4)), 2, parameters));
+        Action addition = new Action.AddReplica("acme", new ReplicaInfo(4, "host", 5, key("fifth")));
+
+        assertThat(Review.of(List.of(addition), snapshot, jars).risks().toString())
+                .contains("It runs 3 replicas, but f is 1");
+        assertThat(Review.of(List.of(new Action.RemoveReplica(0), addition), snapshot, jars)
+                        .risks())
+                .isEmpty();
+    }
+
+    private static Descriptor founder(String name, int... ports) {
+        List<Descriptor.Replica> replicas = IntStream.of(ports)
+                .mapToObj(port -> new Descriptor.Replica("host", port, key("replica " + port)))
+                .toList();
+        return new Descriptor(name, key("approver " + name), key("operator " + name), replicas);
+    }
+
+    private static PublicKey key(String name) {
+        return new Ed25519().signer(Digest.of(Bytes.utf8(name)).toBytes()).publicKey();
     }
 
     @Test
