@@ -231,6 +231,23 @@ class ReviewTest {
     }
 
     @Test
+    void priceHidesNeitherATinyStepLimitNorTheLossOfAChosenOne() {
+        activate(7, JarRules.newest(WorkLimits.DEFAULT));
+        assertThat(risks(pricedWithSteps(999_999))).singleElement().asString().contains("to 999999");
+
+        activate(7, JarRules.newest(new WorkLimits(50_000_000, WorkLimits.DEFAULT.depth())));
+        assertThat(risks(pricedWithSteps(10_000_000)))
+                .singleElement()
+                .asString()
+                .contains("from 50000000");
+    }
+
+    private static Action pricedWithSteps(long steps) {
+        return NEXT_JAR.withLimits(new WorkLimits(steps, WorkLimits.DEFAULT.depth()))
+                .withMinSteps(1);
+    }
+
+    @Test
     void removalOfTheMinimumPriceIsARisk() {
         activate(6, new JarRules(WorkLimits.DEFAULT, 6, true, 65_536));
 
