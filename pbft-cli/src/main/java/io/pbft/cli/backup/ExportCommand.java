@@ -54,6 +54,7 @@ import java.util.Optional;
 import java.util.OptionalInt;
 import java.util.concurrent.Callable;
 import java.util.function.Consumer;
+import java.util.function.Supplier;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.ArgGroup;
@@ -154,7 +155,7 @@ public final class ExportCommand implements Callable<Integer> {
                 throw CliException.usage("--table accepts neither --changes nor a PREFIX");
             }
             Place position = table.write(
-                    backup.isPresent() ? this::readBackup : this::readReplica,
+                    backup.isPresent() ? sink -> readBackup(sink, List::of) : this::readReplica,
                     spec.commandLine().getErr());
             if (table.printsPosition) {
                 out.println(position);
@@ -164,7 +165,7 @@ public final class ExportCommand implements Callable<Integer> {
         }
         Bytes beginning = ArgumentBytes.toBytes(prefix);
         if (changes) {
-            readBackup(entry -> {});
+            readBackup(entry -> {}, List::of);
         } else if (backup.isPresent()) {
             exportFromBackup(beginning, out);
         } else {
@@ -185,7 +186,7 @@ public final class ExportCommand implements Callable<Integer> {
         Path work = workDirectory();
         try (FileChannel buffer = TemporaryFile.open(work)) {
             Writer lines = new BufferedWriter(Channels.newWriter(buffer, StandardCharsets.UTF_8));
-            readBackup(entry -> {
+            Consumer<StateEntry> sink = entry -> {
                 collectSignsOfServices(entry);
                 if (entry.system() || !entry.key().startsWith(beginning)) {
                     return;
@@ -204,17 +205,21 @@ public final class ExportCommand implements Callable<Integer> {
                     }
                     printedCount++;
                 }
-            });
-            if (hasOmittedNamedKey && !hasNamedServices()) {
-                risks.confirm(List.of("The export skips keys that look like those of a named service, but they may"
-                        + " belong to the key-value service if your replicas embed it without named services. In that"
-                        + " case, restore the backup and export from the running cluster."));
-            }
+            };
+            readBackup(sink, this::skippedKeyRisks);
             lines.flush();
             Channels.newReader(buffer.position(0), StandardCharsets.UTF_8).transferTo(out);
         } catch (IOException e) {
             throw bufferError(work, e);
         }
+    }
+
+    private List<String> skippedKeyRisks() {
+        return hasOmittedNamedKey && !hasNamedServices()
+                ? List.of("The export skips keys that look like those of a named service, but they may"
+                        + " belong to the key-value service if your replicas embed it without named services. In that"
+                        + " case, restore the backup and export from the running cluster.")
+                : List.of();
     }
 
     private void collectSignsOfServices(StateEntry entry) {
@@ -280,8 +285,12 @@ public final class ExportCommand implements Callable<Integer> {
         }
     }
 
-    /** Returns the sequence number of the state, or 0 for {@code --changes}. */
-    private long readBackup(Consumer<StateEntry> sink) {
+    /**
+     * Returns the sequence number of the state, or 0 for {@code --changes}.
+     *
+     * @param entryRisks supplies the risks that the sink has found, which are confirmed together with those of the backup
+     */
+    private long readBackup(Consumer<StateEntry> sink, Supplier<List<String>> entryRisks) {
         InputFile file = new InputFile(backup.orElseThrow());
         PrintWriter out = spec.commandLine().getOut();
         ClusterDirectory directory = identity.clusterDirectory();
@@ -298,7 +307,8 @@ public final class ExportCommand implements Callable<Integer> {
             }
             BackupCheck.VerifiedBackup verified =
                     new BackupCheck.Reader(Optional.of(known), journal, work, err).read(in, "exported", sink::accept);
-            risks.confirm(verified.warnings());
+            risks.confirm(Stream.concat(verified.warnings().stream(), entryRisks.get().stream())
+                    .toList());
             return verified.journal().lastSeq();
         } catch (BackupFile.InvalidBackupException e) {
             throw CliException.failed("this backup cannot be used: " + e.getMessage());

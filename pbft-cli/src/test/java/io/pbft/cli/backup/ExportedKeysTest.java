@@ -83,6 +83,16 @@ class ExportedKeysTest {
     }
 
     @Test
+    void refusalShowsTheSkippedKeyTogetherWithTheRiskOfTheBackup() throws IOException {
+        assertThat(export(MINUS_TWO, OF_ETCD).exit()).isZero();
+
+        CommandRun refused = CommandRun.of("export", "--dir", dir, "--backup", dir.resolve("backup"));
+
+        assertThat(refused.exit()).isEqualTo(1);
+        assertThat(refused.err()).contains("every acknowledged write", "may belong to");
+    }
+
+    @Test
     void entriesOfAPinnedJarAreSkippedWithoutARisk() throws IOException {
         JarVersion bank = new JarVersion("bank", 1, Digest.of(Bytes.utf8("jar")));
 
