@@ -50,6 +50,7 @@ final class CannedCluster extends AdminConnection {
             new GrantStatus(new Grant("acme", List.of("kv"), SHOP, 9, 9, 9), List.of(0, 1), 2, Optional.of(0)),
             new GrantStatus(new Grant("cedar", List.of("notes"), OWN_ROWS, 9, 9, 9), List.of(), 0, Optional.empty()));
 
+    int probeCount;
     private long era;
 
     CannedCluster(OrganizationDirectory own) {
@@ -103,6 +104,7 @@ final class CannedCluster extends AdminConnection {
 
     @Override
     public Map<Integer, ReplicaSummary> replicaSummaries(ClusterConfig active) {
+        probeCount++;
         Map<Integer, ReplicaSummary> summaries = new TreeMap<>();
         for (int id = 0; id < 4; id++) {
             ServiceReport services = new ServiceReport(

@@ -166,12 +166,7 @@ class SameRisksTest {
     @MethodSource("table")
     void allPathsFindTheSameRisks(Row row) throws Exception {
         List<Action> actions = row.actions();
-        Proposal proposal = new Proposal(
-                cluster.cluster().clusterId(),
-                cluster.cluster().charter().id(),
-                1,
-                System.currentTimeMillis() + Proposal.VALIDITY_MAX.toMillis(),
-                actions);
+        Proposal proposal = proposal(actions);
         List<Risk> risks = Review.of(actions, SnapshotReader.read(cluster, actions), List.of())
                 .risks();
         assertThat(risks).zipSatisfy(row.risks(), (found, expected) -> {
@@ -190,6 +185,24 @@ class SameRisksTest {
                 .isEqualTo(texts);
         assertThat(risks.stream().filter(refusedByTheLibrary(proposal)))
                 .isEqualTo(risks.stream().filter(risk -> risk.kind() == DATA).toList());
+    }
+
+    private static Proposal proposal(List<Action> actions) {
+        return new Proposal(
+                cluster.cluster().clusterId(),
+                cluster.cluster().charter().id(),
+                1,
+                System.currentTimeMillis() + Proposal.VALIDITY_MAX.toMillis(),
+                actions);
+    }
+
+    @Test
+    void libraryProbesNoReplicaForAChangeThatCannotLoseData() throws Exception {
+        int before = cluster.probeCount;
+
+        var unused = refusedByTheLibrary(proposal(List.of(grant("birch", "bank"))));
+
+        assertThat(cluster.probeCount).isEqualTo(before);
     }
 
     /** This row is separate, because each path waits for the ledgers to catch up. */

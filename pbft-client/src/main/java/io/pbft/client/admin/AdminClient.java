@@ -446,9 +446,12 @@ public final class AdminClient implements AutoCloseable {
                 .submit(actions, reviewedEra);
     }
 
-    /** Returns the era in which the actions have no risk to data, or empty if this client accepts such risks. */
+    /**
+     * Returns the era in which the actions have no risk to data, or empty if this client would never refuse them. It then
+     * reads no snapshot, because a silent replica delays those reads.
+     */
     private OptionalLong review(List<Action> actions) {
-        if (acceptsRisks) {
+        if (acceptsRisks || !Review.canRiskData(actions)) {
             return OptionalLong.empty();
         }
         ClusterSnapshot snapshot = SnapshotReader.read(connection, actions);

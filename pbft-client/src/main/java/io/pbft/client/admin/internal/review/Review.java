@@ -65,6 +65,16 @@ public record Review(List<Risk> risks, List<String> notes, List<String> explanat
         return findings.toReview();
     }
 
+    /** Returns whether the actions can have a risk to data in any cluster. */
+    public static boolean canRiskData(List<Action> actions) {
+        return actions.stream()
+                .anyMatch(action -> action instanceof Action.RemoveReplica
+                        || action instanceof Action.Expel
+                        || action instanceof Action.ActivateService
+                        || (action instanceof Action.ChangeJar change
+                                && !change.next().isRetired()));
+    }
+
     /** Applies the rule of {@code AdminClient}, which refuses only the risks to data. */
     public void requireNoRiskToData() {
         String texts = risks.stream()
