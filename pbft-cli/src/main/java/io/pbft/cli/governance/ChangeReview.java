@@ -35,10 +35,7 @@ public final class ChangeReview {
      * @param jars the files of the jars that the actions activate
      */
     public static void confirm(AdminConnection connection, List<Action> actions, List<Path> jars, RiskOptions risks) {
-        confirm(readForNewChange(connection, actions, risks), actions, jars, risks);
-    }
-
-    static void confirm(ClusterSnapshot snapshot, List<Action> actions, List<Path> jars, RiskOptions risks) {
+        ClusterSnapshot snapshot = readForNewChange(connection, actions, risks);
         risks.confirm(Review.of(actions, snapshot, scan(jars, actions, snapshot)));
     }
 
