@@ -16,9 +16,6 @@ import io.pbft.etcd.api.Kv;
 import io.pbft.protocol.BuiltInService;
 import io.pbft.protocol.ClientQuota;
 import io.pbft.protocol.ClusterSettings;
-import io.pbft.replica.ledger.LedgerLayout;
-import io.pbft.replica.ledger.PruneMark;
-import io.pbft.replica.ledger.files.DiskLedgerFiles;
 import io.pbft.replica.server.ServerOptions;
 import io.pbft.replica.server.net.FreePorts;
 import io.pbft.support.Exit;
@@ -152,30 +149,6 @@ class SettingsCommandsTest {
         assertThat(refused.err()).contains("could lose ledger entries");
         assertThat(refused.exit()).isEqualTo(Exit.NEGATIVE_RESULT);
         assertThat(dir.resolve("replica-4")).doesNotExist();
-    }
-
-    @Test
-    @Tag("slow")
-    void removalIsARiskUnlessMoreThanFRemainingLedgersAreUnpruned() throws IOException {
-        create("init", "--ledger");
-        markPruned(0);
-        succeed("member replace 3 --dry-run");
-        markPruned(1);
-
-        CommandRun refused = run("member replace 3");
-        assertThat(refused.err())
-                .contains("replica 1 has pruned its ledger up to entry 4096", "could lose ledger entries");
-        assertThat(refused.exit()).isEqualTo(Exit.NEGATIVE_RESULT);
-        succeed("member replace 1 --dry-run");
-    }
-
-    private void markPruned(int id) throws IOException {
-        Path ledger = Files.createDirectories(dir.resolve("replica-" + id + "/ledger"));
-        PruneMark mark = new PruneMark(LedgerLayout.SEGMENT_ENTRIES, LedgerLayout.SEGMENT_ENTRIES);
-        new DiskLedgerFiles(ledger).replace(LedgerLayout.PRUNED, mark.encode());
-        Eventually.holds(
-                "the replica reports the mark",
-                () -> replicas.status(id).ledger().prunedEntries() == mark.entries());
     }
 
     @ParameterizedTest

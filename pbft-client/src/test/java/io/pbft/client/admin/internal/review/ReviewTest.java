@@ -187,6 +187,32 @@ class ReviewTest {
     }
 
     @Test
+    void removalIsARiskUnlessMoreThanFRemainingLedgersAreUnpruned() {
+        parameters = parameters.toBuilder().ledger(1).build();
+        for (int id = 0; id < 4; id++) {
+            reportLedger(id, id == 0 ? 4_096 : 0);
+        }
+        assertThat(reviewReplacement(3).risks()).isEmpty();
+
+        reportLedger(1, 4_096);
+        Review review = reviewReplacement(3);
+        assertThat(review.risks()).extracting(Risk::kind).containsExactly(DATA);
+        assertThat(review.risks().toString()).contains("could lose ledger entries");
+        assertThat(review.notes().toString()).contains("replica 1 has pruned its ledger up to entry 4096");
+        assertThat(reviewReplacement(1).risks()).isEmpty();
+    }
+
+    private void reportLedger(int replica, long prunedEntries) {
+        ReplicaSummary.Ledger ledger = new ReplicaSummary.Ledger(9_000, 0, 0, prunedEntries);
+        reports.put(replica, new ReplicaSummary(true, Map.of(), ServiceReport.NONE, Optional.of(ledger), 0, ""));
+    }
+
+    private Review reviewReplacement(int replica) {
+        return review(
+                new Action.RemoveReplica(replica), new Action.AddReplica("any", new ReplicaInfo(4, "host", 1, KEY)));
+    }
+
+    @Test
     void lowerLimitIsReportedTogetherWithTheFindingsInTheJar() {
         activate(7, JarRules.newest(new WorkLimits(50_000_000, 100)));
         jars = List.of(new ScannedJar(List.of("reads the clock"), List.of("native code")));
