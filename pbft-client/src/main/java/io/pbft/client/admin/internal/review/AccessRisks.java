@@ -35,7 +35,7 @@ final class AccessRisks {
 
     private final List<Scope> scopes = new ArrayList<>();
 
-    /** The new scopes without a prefix, which also reach the prefixes that later actions set aside. */
+    /** The grants and new scopes without a prefix, which also reach the prefixes that later actions set aside. */
     private final List<Scope> unprefixed = new ArrayList<>();
 
     private final ClusterSnapshot snapshot;
@@ -53,7 +53,12 @@ final class AccessRisks {
             scopes.add(new Scope(client.owner(), source, client.rights(), services));
         }
         for (ClusterSnapshot.Grant grant : snapshot.grants().orElse(List.of())) {
-            scopes.add(new Scope(grant.organization(), "its grant", grant.rights(), grant.services()));
+            Scope scope = new Scope(grant.organization(), "its grant", grant.rights(), grant.services());
+            scopes.add(scope);
+            if (grant.rights().prefixes().isEmpty()
+                    && grant.rights().operations().isEmpty()) {
+                unprefixed.add(scope);
+            }
         }
     }
 

@@ -21,6 +21,7 @@ import io.pbft.protocol.governance.Action;
 import io.pbft.protocol.governance.ClientRecord;
 import io.pbft.protocol.governance.Descriptor;
 import io.pbft.protocol.governance.Genesis;
+import io.pbft.protocol.governance.Grant;
 import io.pbft.protocol.membership.FeatureLevel;
 import io.pbft.protocol.membership.JarRules;
 import io.pbft.protocol.membership.ReplicaSummary;
@@ -47,6 +48,7 @@ class ReviewTest {
     private final Map<Integer, ReplicaSummary> reports = new TreeMap<>();
     private ProtocolParameters parameters = ProtocolParameters.NEW_CLUSTER;
     private List<ScannedJar> jars = List.of();
+    private List<ClusterSnapshot.Grant> grants = List.of();
 
     /** Client 0 may write all keys, and client 1 has a quota and the prefix a/b/. The state has 3 of at most 2 MiB. */
     private Review review(Action... actions) {
@@ -56,7 +58,7 @@ class ReviewTest {
                 Optional.of(
                         List.of(new Client(0, "", "", Rights.ALL, true), new Client(1, "", "", prefix("a/b/"), true))),
                 Optional.of(List.of(new ClientQuota(1, 1_024, 0))),
-                Optional.empty(),
+                Optional.of(grants),
                 Optional.empty(),
                 Optional.empty(),
                 Optional.of(new ClusterSettings(0, 2 << 20, 3 << 20, false, Set.of())),
@@ -271,6 +273,19 @@ class ReviewTest {
     private static Action pricedWithSteps(long steps) {
         return NEXT_JAR.withLimits(new WorkLimits(steps, WorkLimits.DEFAULT.depth()))
                 .withMinSteps(1);
+    }
+
+    @Test
+    void prefixThatAnEarlierGrantReachesIsARisk() {
+        activate(7, JarRules.newest(WorkLimits.DEFAULT));
+        grants = List.of(new ClusterSnapshot.Grant("birch", List.of("bank"), Rights.ALL, List.of()));
+
+        assertThat(risks(grantOfDelta("accounts#delta#")).toString()).contains("birch can", "data of delta");
+        assertThat(risks(grantOfDelta("accounts#")).toString()).doesNotContain("birch can");
+    }
+
+    private static Action grantOfDelta(String prefix) {
+        return new Action.SetGrant(new Grant("delta", List.of("bank"), prefix(prefix), 1, 1, 1));
     }
 
     @Test
