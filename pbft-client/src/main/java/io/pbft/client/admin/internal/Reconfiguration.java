@@ -76,7 +76,10 @@ public final class Reconfiguration {
     /** Fails as the replicas would for a plan that was built in a different era. */
     void requireEra(long number) {
         if (eraStatus.number() != number) {
-            throw connection.rejectionException(Verdict.OUTDATED, connection.localAdminRegistry());
+            throw new AdminException(
+                    AdminException.Reason.CONFLICT,
+                    "cannot submit the change, because a new era began after its review, for example through"
+                            + " a proactive recovery. Repeat the change");
         }
     }
 

@@ -85,7 +85,9 @@ public final class SignedChanges {
             return outcome;
         }
         Reconfiguration change = new Reconfiguration(connection, progress);
-        reviewedEra.ifPresent(change::requireEra);
+        if (!dryRun) {
+            reviewedEra.ifPresent(change::requireEra);
+        }
         return new SignedPlan(change, files, text, dryRun).submit(era);
     }
 
