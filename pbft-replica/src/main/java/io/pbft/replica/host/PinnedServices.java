@@ -116,7 +116,7 @@ public final class PinnedServices implements JarHost.ActiveJars {
         return store.hasSource();
     }
 
-    /** Treats every jar as missing because of the {@link CompilerBug}, including one that is added to the store later. */
+    /** Treats every jar as missing because of the {@link CompilerBug}, even if it is added to the store later. */
     public void refuseJars() {
         refusesJars = true;
     }
