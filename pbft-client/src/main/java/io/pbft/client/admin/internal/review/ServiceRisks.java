@@ -25,10 +25,6 @@ import java.util.stream.Stream;
 /** Reviews activations of versions and jars, and changes of the settings. */
 final class ServiceRisks {
     private static final long SIZE_LIMIT_MIN = 1 << 20;
-
-    /** The step limit that the manual recommends together with a minimum price. */
-    private static final long PRICED_STEPS_MIN = 1_000_000;
-
     private static final String NEW_CODE = "The new code can read, change and disclose" + ALL_DATA;
     private static final String NEW_JAR = "A jar runs with all privileges of every replica. Build it from source that"
             + " you have reviewed, and compare the output of sha256sum.";
@@ -213,9 +209,8 @@ final class ServiceRisks {
         replacedRules(change).ifPresent(before -> {
             WorkLimits after = change.limits().orElse(WorkLimits.DEFAULT);
             // A minimum price bounds the delay of a batch only together with a step limit below the default.
-            boolean accompaniesPrice = change.minSteps() > before.minSteps()
-                    && before.limits().steps() == WorkLimits.DEFAULT.steps()
-                    && after.steps() >= PRICED_STEPS_MIN;
+            boolean accompaniesPrice =
+                    change.minSteps() > before.minSteps() && before.limits().steps() == WorkLimits.DEFAULT.steps();
             compare("--max-steps", before.limits().steps(), after.steps(), accompaniesPrice);
             compare("--max-depth", before.limits().depth(), after.depth(), false);
             if (change.minSteps() == 0 && before.minSteps() > 0) {

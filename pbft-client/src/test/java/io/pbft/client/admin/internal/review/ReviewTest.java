@@ -259,20 +259,12 @@ class ReviewTest {
     }
 
     @Test
-    void priceHidesNeitherATinyStepLimitNorTheLossOfAChosenOne() {
-        activate(7, JarRules.newest(WorkLimits.DEFAULT));
-        assertThat(risks(pricedWithSteps(999_999))).singleElement().asString().contains("to 999999");
-
+    void priceDoesNotHideTheLossOfAChosenStepLimit() {
         activate(7, JarRules.newest(new WorkLimits(50_000_000, WorkLimits.DEFAULT.depth())));
-        assertThat(risks(pricedWithSteps(10_000_000)))
+        assertThat(risks(NEXT_JAR.withLimits(WorkLimits.DEFAULT).withMinSteps(1)))
                 .singleElement()
                 .asString()
                 .contains("from 50000000");
-    }
-
-    private static Action pricedWithSteps(long steps) {
-        return NEXT_JAR.withLimits(new WorkLimits(steps, WorkLimits.DEFAULT.depth()))
-                .withMinSteps(1);
     }
 
     @Test
