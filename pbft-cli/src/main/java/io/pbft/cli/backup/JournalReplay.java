@@ -214,8 +214,8 @@ public final class JournalReplay {
             if (!options.allowsDifferentOutcomes) {
                 throw CliException.failed(
                         "cannot execute the journal, because " + difference.get() + "." + LedgerReplay.javaAdvice()
-                                + ". Otherwise, add the backups of more replicas with --other-backup. If there are none,"
-                                + " accept the new outcome"
+                                + ". Otherwise, add the backups of more replicas with --other-backup."
+                                + " If there are none, accept the new outcome"
                                 + " with --allow-different-outcomes, or " + limitAdvice(seq));
             }
         }
