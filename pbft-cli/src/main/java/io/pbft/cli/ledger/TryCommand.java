@@ -125,6 +125,8 @@ public final class TryCommand implements Callable<Integer> {
         pauseMillisMax.ifPresent(millis -> CliException.checkRange("--max-pause", millis, 0, Integer.MAX_VALUE));
         NativeProvider.register();
         CandidateJar jar = CandidateJar.read(jarFile, currentJars, limits::forJar, BuiltInServices::of);
+        // An invalid limit must fail before the long replay.
+        var unused = jar.limits().apply(Optional.empty());
         String kind = jar.pinned().isPresent() ? "pinned" : "releases";
         String digest = jar.builds().get(0).digest();
         report.json().put("kind", kind).put("sha256", digest).putArray("services");
