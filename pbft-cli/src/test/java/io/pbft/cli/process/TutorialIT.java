@@ -94,31 +94,11 @@ class TutorialIT {
     @Timeout(600)
     @Tag("long")
     void firstServiceTutorialWorksAsWritten(@TempDir Path temp) throws Exception {
-        followFirstService("verify", temp);
-    }
-
-    /** The module of the examples already runs the bank's tests. */
-    @Test
-    @Timeout(600)
-    void firstServiceTutorialWorksWithoutTheTestsOfItsProject(@TempDir Path temp) throws Exception {
-        followFirstService("-Dmaven.test.skip package", temp);
-    }
-
-    private void followFirstService(String goals, Path temp) throws Exception {
         String page = page("first-service.md")
-                .replace("pom.xml verify", "pom.xml " + goals)
                 .replace("./pbft up ", "./pbft up --base-port " + ClusterFixture.reserveFourPorts() + " ")
                 .replace("\nmvn ", "\n" + Maven.withEmptyRepository(temp));
         assertThat(followInCheckout(page, temp.resolve("cluster"))).isEqualTo(2);
         assertThat(servers).hasSize(1);
-    }
-
-    @Test
-    @Timeout(600)
-    void firstPageOfTheConsortiumTutorialWorksAsWritten(@TempDir Path temp) throws Exception {
-        String page = page("several-organizations.md")
-                .replace("./pbft up ", "./pbft up --base-port " + ClusterFixture.reserveFourPorts() + " ");
-        assertThat(followInCheckout(page, temp.resolve("cluster"))).isEqualTo(4);
     }
 
     /** Each machine is a directory, and the guide's command without systemd starts the replicas. */

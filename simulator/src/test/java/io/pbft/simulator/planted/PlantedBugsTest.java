@@ -114,7 +114,7 @@ class PlantedBugsTest {
 
     /** A patch that no longer compiles would otherwise go unnoticed until the next full campaign. */
     @Test
-    @Tag("slow")
+    @Tag("long")
     void everyBugCompiles() {
         assertThat(PlantedBug.all())
                 .allSatisfy(bug -> assertThatCode(() -> MutatedClassLoader.compile(bug.sources()))

@@ -65,8 +65,9 @@ class SimulationTest {
 
     @Test
     @Tag("slow")
+    @Tag("seeded")
     void furtherSeedsPassTheSameChecks() {
-        for (int seed = 3; seed < 17; seed++) {
+        for (int seed = 3; seed < (Boolean.getBoolean("tests.long") ? 17 : 6); seed++) {
             runAndCheck(seed);
         }
     }

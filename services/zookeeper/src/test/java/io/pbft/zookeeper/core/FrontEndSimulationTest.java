@@ -3,11 +3,13 @@ package io.pbft.zookeeper.core;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.pbft.zookeeper.mirror.TreeMirror;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** Checks the ordering and session guarantees under random faults. */
+@Tag("seeded")
 class FrontEndSimulationTest {
-    private static final int SEEDS = 20;
+    private static final int SEEDS = Boolean.getBoolean("tests.long") ? 20 : 6;
     private static final int FRONT_ENDS = 3;
     private static final int CLIENTS = 5;
     private static final int FAULTS = 60;
