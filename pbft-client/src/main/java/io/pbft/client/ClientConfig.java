@@ -1,5 +1,6 @@
 package io.pbft.client;
 
+import io.pbft.client.core.ClientCoreConfig;
 import io.pbft.client.runtime.CallbackPool;
 import io.pbft.crypto.Bytes;
 import io.pbft.crypto.Ed25519;
@@ -31,6 +32,7 @@ import org.jspecify.annotations.Nullable;
  * @param outstandingMax the maximum number of outstanding writes, including those that timed out after they were sent.
  *     Reads have a separate limit of the same size
  * @param outstandingBytesMax their maximum total size in bytes, which must fit an operation of the largest size
+ * @param receiveBytesMax see {@link #withReceiveBytesMax}
  * @param whenFull the behavior of a call when either limit is reached
  * @param deadline the timeout for operations and reads that do not specify one
  * @param closeTimeout how long {@link PbftClient#close} waits for outstanding calls
@@ -45,6 +47,7 @@ public record ClientConfig(
         Bytes privateKey,
         int outstandingMax,
         int outstandingBytesMax,
+        int receiveBytesMax,
         WhenFull whenFull,
         Duration deadline,
         Duration closeTimeout,
@@ -66,6 +69,12 @@ public record ClientConfig(
 
     /** The default for {@link #outstandingBytesMax()}, in bytes. */
     public static final int OUTSTANDING_BYTES_MAX = 64 << 20;
+
+    /** The default for {@link #receiveBytesMax()}, in bytes. */
+    public static final int RECEIVE_BYTES_MAX = ClientCoreConfig.RECEIVE_BYTES_MAX;
+
+    /** The lowest valid {@link #receiveBytesMax()}, in bytes. */
+    public static final int RECEIVE_BYTES_MIN = 6 << 20;
 
     /** The default for {@link #deadline()}, long enough for several view changes. */
     public static final Duration DEADLINE = Duration.ofSeconds(30);
@@ -93,6 +102,7 @@ public record ClientConfig(
                 "outstandingBytesMax",
                 Limits.OPERATION_BYTES_MAX + " to 1073741824",
                 outstandingBytesMax);
+        require(receiveBytesMax >= RECEIVE_BYTES_MIN, "receiveBytesMax", "at least 6 MiB", receiveBytesMax);
         require(isPositive(deadline), "deadline", "a positive duration below 292 years", deadline);
         require(isPositive(closeTimeout), "closeTimeout", "a positive duration below 292 years", closeTimeout);
         require(
@@ -126,6 +136,7 @@ public record ClientConfig(
                 privateKey,
                 OUTSTANDING_MAX,
                 OUTSTANDING_BYTES_MAX,
+                RECEIVE_BYTES_MAX,
                 WhenFull.WAIT,
                 DEADLINE,
                 CLOSE_TIMEOUT,
@@ -215,6 +226,14 @@ public record ClientConfig(
         });
     }
 
+    /**
+     * Returns a copy with the given memory budget for the results and events that the client receives. Data that does not fit
+     * waits at the replicas. A sixth of the budget is for the events that subscribers have not consumed.
+     */
+    public ClientConfig withReceiveBytesMax(int bytes) {
+        return with(copy -> copy.receiveBytesMax = bytes);
+    }
+
     /** Returns a copy with the given {@link #whenFull()} behavior. */
     public ClientConfig withWhenFull(WhenFull choice) {
         return with(copy -> copy.whenFull = choice);
@@ -288,6 +307,7 @@ public record ClientConfig(
                 privateKey,
                 copy.outstandingMax,
                 copy.outstandingBytesMax,
+                copy.receiveBytesMax,
                 copy.whenFull,
                 copy.deadline,
                 copy.closeTimeout,
@@ -301,6 +321,7 @@ public record ClientConfig(
     private final class Copy {
         int outstandingMax = outstandingMax();
         int outstandingBytesMax = outstandingBytesMax();
+        int receiveBytesMax = receiveBytesMax();
         WhenFull whenFull = whenFull();
         Duration deadline = deadline();
         Duration closeTimeout = closeTimeout();

@@ -184,7 +184,8 @@ final class ClientLoop implements Network.Listener, Following.SubscriptionContro
                 cluster.era().members(),
                 cluster.era().number(),
                 cluster.parameters(),
-                config.spreadBytes());
+                config.spreadBytes(),
+                config.receiveBytesMax());
         this.core = new ClientCore(limits, epochs.next());
         this.sealer = new Sealer(cluster.clusterId(), self, config.signer());
         this.clusterTracker = new ClusterConfigTracker(cluster, config.scheme(), config.clientId());
@@ -193,6 +194,7 @@ final class ClientLoop implements Network.Listener, Following.SubscriptionContro
         for (int i = 0; i < Limits.REPLICAS_MAX; i++) {
             frameBacklogs.add(new FrameBacklog(network, i));
         }
+        frameBacklogs.forEach(backlog -> backlog.setBytesMax(limits.frameBytesMax()));
     }
 
     void start() {
@@ -586,6 +588,7 @@ final class ClientLoop implements Network.Listener, Following.SubscriptionContro
         updateTrust(next);
         verifier = verifierFactory.apply(next);
         stepCore(new Input.MembershipChanged(next.era().members(), next.era().number(), next.parameters()));
+        frameBacklogs.forEach(backlog -> backlog.setBytesMax(core.config().frameBytesMax()));
         network.switchMembership(next);
         laterEraReplies.drain().forEach(deferred -> processFrame(deferred.replica(), deferred.frame()));
     }

@@ -518,7 +518,7 @@ class PbftClientTest {
     void onlyFloodingReplicasArePaused() throws Exception {
         Bytes small = Bytes.wrap(new byte[] {99});
         Bytes large = Bytes.wrap(new byte[1 << 20]);
-        try (PbftClient client = PbftClient.connect(config, network)) {
+        try (PbftClient client = PbftClient.connect(config.withReceiveBytesMax(48 << 20), network)) {
             client.call(OP);
             CountDownLatch held = new CountDownLatch(1);
             CountDownLatch busy = new CountDownLatch(1);
@@ -530,7 +530,9 @@ class PbftClientTest {
             held.await();
             try {
                 assertThat(framesUntilPaused(1, small)).isEqualTo(FrameBacklog.FRAMES_MAX);
-                assertThat(framesUntilPaused(2, large)).isEqualTo((int) (FrameBacklog.BYTES_MAX >> 20));
+                assertThat(framesUntilPaused(2, large))
+                        .as("a sixth of the budget, for four replicas")
+                        .isEqualTo(2);
                 assertThat(network.isPaused(0) || network.isPaused(3)).isFalse();
             } finally {
                 busy.countDown();
@@ -567,6 +569,9 @@ class PbftClientTest {
         assertThatThrownBy(() -> config.withDeadline(Duration.ZERO))
                 .isInstanceOf(ConfigException.class)
                 .hasMessageContaining("deadline");
+        assertThatThrownBy(() -> config.withReceiveBytesMax(ClientConfig.RECEIVE_BYTES_MIN - 1))
+                .isInstanceOf(ConfigException.class)
+                .hasMessageContainingAll("receiveBytesMax", "6 MiB");
     }
 
     @Test

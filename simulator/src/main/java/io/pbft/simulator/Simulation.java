@@ -4,8 +4,8 @@ import io.pbft.client.core.ClientCoreConfig;
 import io.pbft.protocol.Era;
 import io.pbft.protocol.NodeId;
 import io.pbft.protocol.ProtocolParameters;
+import io.pbft.protocol.Quorum;
 import io.pbft.protocol.Sealer;
-import io.pbft.protocol.membership.Members;
 import io.pbft.replica.core.ReplicaReport;
 import io.pbft.simulator.byzantine.ByzantineClient;
 import io.pbft.simulator.byzantine.ByzantineReplica;
@@ -349,7 +349,7 @@ public final class Simulation {
                 + 10 * latency;
         long perOperation = options.thinkTimeMicros() * 2 + 20 * latency + 2_000L * p.tickMillis();
         long operations = (options.operationCount() + options.clients() - 1L) / options.clients() + 1;
-        ClientCoreConfig client = ClientCoreConfig.of(0, Members.initial(options.replicas()), 0, p, 0);
+        ClientCoreConfig client = ClientCoreConfig.of(0, new Quorum(options.replicas()), p);
         long clientBackOff = 2_000L * client.retransmitTicksMax() * p.tickMillis();
         long catchUp = 20L * (1_000L * p.statusIntervalMillis() + 4 * latency);
         // An idle cluster reaches each era boundary with null requests, and the new era then starts like a new

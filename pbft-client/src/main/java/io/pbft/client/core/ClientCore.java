@@ -97,7 +97,7 @@ public final class ClientCore {
     public ClientCore(ClientCoreConfig config, long epoch) {
         this.config = config;
         this.viewEstimator = new ViewEstimator(config.members());
-        this.resultBuffers = new ResultBufferBudget(Limits.REPLICAS_MAX, config.bufferedBytesMax());
+        this.resultBuffers = new ResultBufferBudget(Limits.REPLICAS_MAX, () -> config().bufferedBytesMax());
         this.replicas = new ReplicaTracker(
                 config, (int) Math.floorMod(epoch, (long) config.members().idLimit()));
         this.session = new Session(config, replicas, resultBuffers, epoch);
@@ -117,7 +117,7 @@ public final class ClientCore {
         this.subscriptions = new Subscriptions(this::config, replicas, initialNonce(~epoch));
     }
 
-    private ClientCoreConfig config() {
+    public ClientCoreConfig config() {
         return config;
     }
 
@@ -359,7 +359,12 @@ public final class ClientCore {
     /** Switches to a new era. Its correct replicas know the earlier executions, so no operation is repeated. */
     private void onMembershipChanged(Input.MembershipChanged next, Effects out) {
         config = ClientCoreConfig.of(
-                config.client(), next.members(), next.era(), next.parameters(), config.spreadBytesMin());
+                config.client(),
+                next.members(),
+                next.era(),
+                next.parameters(),
+                config.spreadBytesMin(),
+                config.receiveBytesMax());
         replicas.switchMembership(next.members(), next.era());
         viewEstimator.switchMembership(next.members());
         reads.switchMembership();

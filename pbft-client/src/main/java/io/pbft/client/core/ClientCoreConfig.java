@@ -24,7 +24,7 @@ import io.pbft.protocol.message.client.Request;
  * @param fetchDelayTicks how long to wait for a result whose digest is agreed before fetching it from a different replica
  * @param readTimeoutTicks how long a read waits for enough matching replies before it falls back to ordering
  * @param smallResultBytes while recent results are smaller than this, all replicas send full results
- * @param bufferedBytesMax the maximum total size of the results buffered per replica before a digest is agreed
+ * @param receiveBytesMax the memory for all received data, which the methods of this record divide
  * @param spreadBytesMin the total operation size at which a request is sent to all replicas, or 0 to disable this
  * @param tickMillis the length of a tick
  */
@@ -41,7 +41,7 @@ public record ClientCoreConfig(
         int fetchDelayTicks,
         int readTimeoutTicks,
         int smallResultBytes,
-        int bufferedBytesMax,
+        int receiveBytesMax,
         int spreadBytesMin,
         int tickMillis) {
 
@@ -51,7 +51,7 @@ public record ClientCoreConfig(
     static final int DEFAULT_READS_MAX = 1_024;
     static final int DEFAULT_QUEUE_MAX = 65_536;
     static final int SMALL_RESULT_BYTES = 1_024;
-    static final int BUFFERED_BYTES_MAX = 8 << 20;
+    public static final int RECEIVE_BYTES_MAX = 96 << 20;
 
     public ClientCoreConfig {
         RangeCheck.check("client", client, 0, RecoveryAgentIds.LAST_ID);
@@ -63,8 +63,23 @@ public record ClientCoreConfig(
         RangeCheck.check("fetchTicks", fetchDelayTicks, 1, retransmitTicksMax);
         RangeCheck.check("readTicks", readTimeoutTicks, 1, Integer.MAX_VALUE);
         RangeCheck.check("smallBytes", smallResultBytes, 0, Limits.RESULT_BYTES_MAX);
-        RangeCheck.check("heldBytesMax", bufferedBytesMax, 0, Integer.MAX_VALUE);
+        RangeCheck.check("receiveBytesMax", receiveBytesMax, 0, Integer.MAX_VALUE);
         RangeCheck.check("spreadBytes", spreadBytesMin, 0, Limits.REQUEST_BYTES_MAX);
+    }
+
+    /** Returns each replica's limit for unconfirmed results, and again for unconfirmed events. Each kind gets a third. */
+    public int bufferedBytesMax() {
+        return receiveBytesMax / 3 / members.ids().size();
+    }
+
+    /** Returns each replica's limit for the frames that the driver has not passed to the core. */
+    public int frameBytesMax() {
+        return receiveBytesMax / 6 / members.ids().size();
+    }
+
+    /** Returns the limit for the events that subscribers have not consumed. */
+    public int unconsumedBytesMax() {
+        return receiveBytesMax / 6;
     }
 
     boolean isLargeRequest(Request request) {
@@ -73,7 +88,7 @@ public record ClientCoreConfig(
 
     /** Derives the configuration for a cluster in era 0. */
     public static ClientCoreConfig of(int client, Quorum quorum, ProtocolParameters parameters) {
-        return of(client, Members.initial(quorum.replicas()), 0, parameters, 0);
+        return of(client, Members.initial(quorum.replicas()), 0, parameters, 0, RECEIVE_BYTES_MAX);
     }
 
     /**
@@ -84,7 +99,7 @@ public record ClientCoreConfig(
      * back to ordering cannot succeed if the cluster needs that member to order requests.
      */
     public static ClientCoreConfig of(
-            int client, Members members, long era, ProtocolParameters parameters, int spreadBytes) {
+            int client, Members members, long era, ProtocolParameters parameters, int spreadBytes, int receiveBytes) {
         int retransmit = Math.max(2, parameters.requestTimeoutMillis() / 2 / parameters.tickMillis());
         return new ClientCoreConfig(
                 client,
@@ -99,7 +114,7 @@ public record ClientCoreConfig(
                 Math.max(1, 20 / parameters.tickMillis()),
                 client < Administrators.FIRST_ID ? Math.max(2, retransmit / 2) : 8 * retransmit,
                 SMALL_RESULT_BYTES,
-                BUFFERED_BYTES_MAX,
+                receiveBytes,
                 spreadBytes,
                 parameters.tickMillis());
     }

@@ -1,20 +1,22 @@
 package io.pbft.client.core;
 
+import java.util.function.IntSupplier;
+
 /**
  * Limits the size of the unconfirmed results that are buffered for each replica, so that faulty replicas cannot exhaust
  * the client's memory. Not thread-safe.
  */
 final class ResultBufferBudget {
     private final long[] bytesByReplica;
-    private final long bytesPerReplicaMax;
+    private final IntSupplier bytesPerReplicaMax;
 
-    ResultBufferBudget(int replicaIdLimit, long bytesPerReplicaMax) {
+    ResultBufferBudget(int replicaIdLimit, IntSupplier bytesPerReplicaMax) {
         this.bytesByReplica = new long[replicaIdLimit];
         this.bytesPerReplicaMax = bytesPerReplicaMax;
     }
 
     boolean tryReserve(int replica, int size) {
-        if (bytesByReplica[replica] + size > bytesPerReplicaMax) {
+        if (bytesByReplica[replica] + size > bytesPerReplicaMax.getAsInt()) {
             return false;
         }
         bytesByReplica[replica] += size;

@@ -10,11 +10,9 @@ public final class FrameBacklog {
     /** The frame limit. It amounts to tens of milliseconds of work if every frame needs a signature verification. */
     public static final int FRAMES_MAX = 256;
 
-    /** The byte limit, which one frame may exceed. */
-    public static final long BYTES_MAX = 4 << 20;
-
     private final Network network;
     private final int replica;
+    private int bytesMax;
     private int frameCount;
     private long bytes;
     private boolean paused;
@@ -24,11 +22,16 @@ public final class FrameBacklog {
         this.replica = replica;
     }
 
+    /** Sets the byte limit, which one frame may exceed. */
+    public synchronized void setBytesMax(int limit) {
+        bytesMax = limit;
+    }
+
     /** Counts a frame, and pauses the connection if a limit is reached. */
     public synchronized void add(Bytes frame) {
         frameCount++;
         bytes += frame.size();
-        if (frameCount >= FRAMES_MAX || bytes >= BYTES_MAX) {
+        if (frameCount >= FRAMES_MAX || bytes >= bytesMax) {
             paused = true;
             network.pauseReading(replica);
         }
@@ -38,7 +41,7 @@ public final class FrameBacklog {
     public synchronized void release(Bytes frame) {
         frameCount--;
         bytes -= frame.size();
-        if (paused && frameCount <= FRAMES_MAX / 2 && bytes <= BYTES_MAX / 2) {
+        if (paused && frameCount <= FRAMES_MAX / 2 && bytes <= bytesMax / 2) {
             paused = false;
             network.resumeReading(replica);
         }

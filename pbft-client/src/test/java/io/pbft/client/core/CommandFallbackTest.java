@@ -27,7 +27,7 @@ class CommandFallbackTest {
             () -> config,
             0,
             replicas,
-            new ResultBufferBudget(4, config.bufferedBytesMax()),
+            new ResultBufferBudget(4, config::bufferedBytesMax),
             (ticket, operation) -> ordered.add(ticket));
     private final Effects effects = new Effects();
     private long nonce;

@@ -79,7 +79,7 @@ class FastReadModelTest {
             this.random = new Random(seed);
             ClientCoreConfig config = ClientCoreConfig.of(0, quorum, ProtocolParameters.DEFAULT);
             ReplicaTracker tracker = new ReplicaTracker(config, 0);
-            ResultBufferBudget buffers = new ResultBufferBudget(quorum.replicas(), config.bufferedBytesMax());
+            ResultBufferBudget buffers = new ResultBufferBudget(quorum.replicas(), config::bufferedBytesMax);
             this.reads = new UnorderedReads(() -> config, 0, tracker, buffers, (ticket, operation) -> {});
             for (int id = 0; id < quorum.replicas(); id++) {
                 Replica replica = new Replica();

@@ -181,7 +181,7 @@ class RequestBatcherTest extends ClientCoreFixture {
     @Test
     void fullQueueFailsOperationsAsOverloaded() {
         core = new ClientCore(
-                new ClientCoreConfig(0, Members.initial(4), 0, 1, 1, 1, 2, 50, 400, 2, 25, 1_024, 1 << 20, 0, 10),
+                new ClientCoreConfig(0, Members.initial(4), 0, 1, 1, 1, 2, 50, 400, 2, 25, 1_024, 12 << 20, 0, 10),
                 EPOCH);
         submit(1, OP);
         submit(2, OP);

@@ -33,7 +33,14 @@ class RequestSenderTest extends ClientCoreFixture {
     @Test
     void largeRequestIsSpreadOnceAndThenRetransmittedNormally() {
         core = new ClientCore(
-                ClientCoreConfig.of(0, Members.initial(4), 0, ProtocolParameters.DEFAULT, OP.size()), EPOCH);
+                ClientCoreConfig.of(
+                        0,
+                        Members.initial(4),
+                        0,
+                        ProtocolParameters.DEFAULT,
+                        OP.size(),
+                        ClientCoreConfig.RECEIVE_BYTES_MAX),
+                EPOCH);
         step(new Input.ConnectionChanged(2, false));
         Request request = new Request(0, EPOCH, 1, 1, -1, List.of(OP));
         assertThat(submit(1, OP)).containsExactly(new Effect.SpreadLargeRequest(List.of(0, 1, 3), request));

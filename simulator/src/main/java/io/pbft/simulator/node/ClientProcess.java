@@ -91,7 +91,8 @@ final class ClientProcess {
                 file.era().members(),
                 file.era().number(),
                 file.parameters(),
-                world.options().spreadThresholdBytes());
+                world.options().spreadThresholdBytes(),
+                ClientCoreConfig.RECEIVE_BYTES_MAX);
         return new ClientCore(config, newSessionEpoch());
     }
 

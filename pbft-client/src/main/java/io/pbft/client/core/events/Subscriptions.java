@@ -21,7 +21,7 @@ public final class Subscriptions {
     private final CommitHorizon horizon;
     private final TreeMap<Long, EventStream> byTicket = new TreeMap<>();
     private final TreeMap<Long, EventStream> byId = new TreeMap<>();
-    private final UnconsumedEvents unconsumed = new UnconsumedEvents();
+    private final UnconsumedEvents unconsumed;
 
     /** For each replica, the bytes of its replies that were buffered since they were last trimmed. */
     private final TreeMap<Integer, Long> newReplyBytes = new TreeMap<>();
@@ -36,6 +36,7 @@ public final class Subscriptions {
     public Subscriptions(Supplier<ClientCoreConfig> config, ReplicaTracker replicas, long idBefore) {
         this.config = config;
         this.replicas = replicas;
+        this.unconsumed = new UnconsumedEvents(config.get().unconsumedBytesMax());
         this.lastId = idBefore + CommitHorizon.QUERY_ID_COUNT;
         this.horizon = new CommitHorizon(config, replicas, idBefore + 1);
     }
