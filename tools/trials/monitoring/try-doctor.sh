@@ -44,10 +44,10 @@ between() {
     done
 }
 
-# says [SENTENCE...]: waits until one run of doctor reports all the sentences (default: that nothing is wrong).
+# says [SENTENCE...]: waits until one run of doctor reports all the sentences (default: that it found no problem).
 says() {
     local until=$((SECONDS + patience)) said missing
-    [ $# -gt 0 ] || set -- "Nothing is wrong."
+    [ $# -gt 0 ] || set -- "The checks found no problem."
     until said=$("${with[@]}" "$pbft" doctor --dir "$dir/c" 2>&1 || :) && missing=$(lacks "$@") && [ -z "$missing" ]; do
         if [ $SECONDS -ge $until ]; then
             failed=1

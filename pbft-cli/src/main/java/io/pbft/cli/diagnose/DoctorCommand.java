@@ -349,7 +349,7 @@ public final class DoctorCommand implements Callable<Integer> {
                     String.join("; ", found.corruptions()) + ".",
                     found.promisesLost()
                             ? "Check the disk's health, and follow the finding on lost journals."
-                            : "Start it as usual: it gets what is damaged from the others."));
+                            : "Start it as usual. It then requests the corrupt data from its peers."));
         } catch (StorageFailure | ConfigException | KeyFiles.KeyFileException e) {
             if (e instanceof StorageFailure storage && storage.isInUse()) {
                 // The replica's process is alive, so the earlier findings already cover it.
@@ -443,7 +443,10 @@ public final class DoctorCommand implements Callable<Integer> {
         if (findings.isEmpty()) {
             boolean hasNotes =
                     health.margin() != null && !health.margin().notes().isEmpty();
-            out.println(hasNotes ? "There is no finding, but not all votes are confirmed." : "Nothing is wrong.");
+            out.println(
+                    hasNotes
+                            ? "There is no finding, but not all votes are confirmed."
+                            : "The checks found no problem.");
         }
     }
 }

@@ -196,8 +196,7 @@ public final class InspectCommand implements Callable<Integer> {
         } else if (found.journal().unreadable()) {
             printLine(out, "The replica cannot start. Treat its journal as lost only if the error persists.");
         } else if (!found.corruptions().isEmpty()) {
-            printLine(
-                    out, "No journaled vote is lost. The replica can start and will refetch its data from its peers.");
+            printLine(out, "The journal shows no lost vote. The replica requests the corrupt data from its peers.");
         }
     }
 

@@ -168,7 +168,7 @@ class CopiedDirectoryTest {
         Directories.delete(dir.resolve("replica-1/journal"));
         assertThat(CommandRun.of("doctor", "--dir", dir).out())
                 .contains("[TOO_MANY_JOURNALS_LOST]", "[DATA_DIRECTORY_COPIED]", "[1, 2]", "pbft confirm-move")
-                .doesNotContain("once with --rejoin", "[JOURNAL_LOST]");
+                .doesNotContain("once with --rejoin", "[JOURNAL_LOST]", "No acknowledged");
     }
 
     @Test

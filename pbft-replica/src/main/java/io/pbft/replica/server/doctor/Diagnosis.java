@@ -242,9 +242,7 @@ public final class Diagnosis {
                                             : " The cluster lacks the votes of " + nameReplicas(down) + "."),
                     leaderless
                             ? leaderlessRemedy
-                            : cut
-                                    ? "Repair the network between them; see the findings below."
-                                    : quorumRemedy(up) + " No acknowledged operation is lost.");
+                            : cut ? "Repair the network between them; see the findings below." : quorumRemedy(up));
         } else if (margin.spare() <= 0
                 && silent == 0
                 && quorum.quorum() < quorum.replicas()
@@ -438,7 +436,7 @@ public final class Diagnosis {
                 addFinding(
                         false,
                         summary,
-                        "A peer has accepted a repair, and this replica has not.",
+                        "A peer reports that it has accepted a repair, and this replica does not.",
                         "If the repair is approved, run pbft repair apply for this replica, and then restart it.");
                 continue;
             }
@@ -446,7 +444,8 @@ public final class Diagnosis {
                     false,
                     summary,
                     alone
-                            ? "Its peers remain in their view, because they have no problem with the primary."
+                            ? "Fewer than " + quorum.weak()
+                                    + " replicas report this view, so its peers need not follow."
                             : "Replica " + members.primary(status.view()) + " is the primary of that view.",
                     alone
                             ? "Check its connection to the primary and whether its machine pauses. It"
@@ -557,10 +556,10 @@ public final class Diagnosis {
                 addFinding(
                         false,
                         Kind.REPLICA_DIVERGES.summary(probe.id()),
-                        "Since its start it had to replace its state " + mismatchCount + " times.",
+                        "It reports that it has replaced its state " + mismatchCount + " times.",
                         "Check whether it runs a different build of the application. If not, the state machine may not"
-                                + " be deterministic; test it with SimulatedCluster. Otherwise its memory or disk is"
-                                + " failing, and the machine should be replaced.");
+                                + " be deterministic; test it with SimulatedCluster. Otherwise test its memory and"
+                                + " disk, and replace the machine if they fail.");
             }
         }
         DivergenceChecks.of(quorum, runningReplicas).ifPresent(findings::add);

@@ -94,7 +94,7 @@ final class DivergenceChecks {
                                 .collect(Collectors.joining(", "))
                         + "; a quorum needs " + quorum.quorum() + " replicas with the same " + noun + "."
                         + (seqs.size() < quorum.weak() ? " Too few replicas report this to rule out a lie." : ""),
-                "Either the service is not deterministic, or the replicas ran different builds of it."
+                "The usual cause is a service that is not deterministic, or different builds of it."
                         + remedy(quorum, running, isOutcome)));
     }
 

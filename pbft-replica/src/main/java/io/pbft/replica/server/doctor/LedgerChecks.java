@@ -33,14 +33,14 @@ final class LedgerChecks {
                     false,
                     Finding.Kind.LEDGER_GAPS.summary(probe.id()),
                     "It has yet to fetch or verify " + ledger.describeGaps() + ".",
-                    "Wait while it copies them from its peers. Do not remove a replica or erase a "
-                            + "disk in the meantime."));
+                    "Start any stopped replica, because it may have the only copy, and wait. Do not remove a replica"
+                            + " or erase a disk in the meantime."));
         }
         if (ledger.corruptions() > 0) {
             findings.add(new Finding(
                     false,
                     Finding.Kind.LEDGER_CORRUPT.summary(probe.id()),
-                    "Its log names the file. It fetches the corrupt parts again.",
+                    "Its log names the file. It requests the corrupt parts from its peers.",
                     "Check the health of its disk, and whether another program writes to its data directory."));
         }
         return findings;

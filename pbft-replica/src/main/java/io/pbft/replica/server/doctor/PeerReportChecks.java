@@ -85,15 +85,17 @@ final class PeerReportChecks {
             if (namedBy.getOrDefault(other, 0) < quorum.weak()) {
                 return;
             }
+            String evidence = "Its peers report a difference, which one of them describes as: "
+                    + String.join("; ", description) + ".";
             if (Greeting.areServiceDifferences(description)) {
                 addFinding(
                         Kind.SERVICE_MISMATCH.summary(other),
-                        "Its peers report: " + String.join("; ", description) + ".",
+                        evidence,
                         "Install the same build on all machines, one at a time.");
             } else {
                 addFinding(
                         Kind.CONFIG_MISMATCH.summary(other),
-                        "Its peers report: " + String.join("; ", description) + ".",
+                        evidence,
                         "Stop it, copy cluster.json from a peer, and restart it.");
             }
         });
@@ -124,8 +126,9 @@ final class PeerReportChecks {
                         Kind.INVALID_MESSAGES.summary(suspect),
                         "Replicas " + refusing + " have rejected its messages since they started: "
                                 + String.join(", ", reasons.getOrDefault(suspect, Set.of())) + ".",
-                        "Restart it with the same version and cluster.json as its peers. If the problem"
-                                + " persists, its memory is faulty or its machine is compromised, so replace it.");
+                        "Restart it with the same version and cluster.json as its peers. The finding remains until"
+                                + " those peers restart. If their metric pbft_messages_refused_total keeps growing,"
+                                + " its memory may be faulty or its machine compromised, so replace it.");
             }
         });
     }
