@@ -11,6 +11,7 @@ import io.pbft.cli.run.UpCommand;
 import io.pbft.cli.run.ZookeeperCommand;
 import io.pbft.cli.support.CommandRunner;
 import io.pbft.cli.support.LogSetup;
+import io.pbft.cli.support.OutOfMemoryExit;
 import io.pbft.cli.support.PassphraseOptions;
 import io.pbft.cli.support.ServerOutput;
 import io.pbft.cli.support.ShutdownSignal;
@@ -109,11 +110,17 @@ public final class PbftCommand implements Callable<Integer>, CommandRunner {
         }
     }
 
-    /** Makes a server independent of the reader of its output, and a daemon also of its terminal. */
+    /**
+     * Makes a server independent of the reader of its output, and a daemon also of its terminal. A server that runs out of
+     * memory exits.
+     */
     static void setUpServerProcess(ParseResult parsed) {
         Object command = commandOf(parsed);
         if (isDaemon(command) || command instanceof UpCommand || command instanceof GuestForwardCommand) {
             ServerOutput.install();
+        }
+        if (isDaemon(command) || command instanceof GuestForwardCommand) {
+            OutOfMemoryExit.install();
         }
         if (isDaemon(command)) {
             ShutdownSignal.ignoreHangup();

@@ -37,7 +37,7 @@ public final class ShutdownSignal {
 
     /**
      * Runs {@code body}. If a signal arrives meanwhile, runs {@code stop}, which must make the body return. The process
-     * then exits with 0, or with 3 if the body does not return in time.
+     * then exits with 0, or with 3 if the body does not return in time. {@link OutOfMemoryExit} also runs {@code stop}.
      */
     public static <T> T runWithStopHook(Callable<T> body, Runnable stop) throws Exception {
         CountDownLatch ended = new CountDownLatch(1);
@@ -47,7 +47,8 @@ public final class ShutdownSignal {
                     try {
                         boolean graceful = ended.await(SHUTDOWN_SECONDS_MAX, TimeUnit.SECONDS);
                         // Override the JVM's signal exit code, because a requested shutdown is not a failure.
-                        ServerOutput.drainAndHalt(graceful ? Exit.OK : Exit.UNREACHABLE);
+                        int requested = graceful ? Exit.OK : Exit.UNREACHABLE;
+                        ServerOutput.drainAndHalt(OutOfMemoryExit.hasOccurred() ? Exit.NEGATIVE_RESULT : requested);
                     } catch (InterruptedException e) {
                         Thread.currentThread().interrupt();
                     }
