@@ -16,8 +16,7 @@ public final class CharterChecks {
         return new Finding(
                 false,
                 Finding.Kind.CHARTER_DROPPED.summary(),
-                "The organizations and their threshold were dropped. One machine created all replica keys and the"
-                        + " administrator's key.",
+                "The organizations and their threshold were dropped, so administrators govern the cluster.",
                 "To continue under the charter, found a successor with 'pbft genesis build --backup'. To accept this"
                         + " cluster as it is, delete " + marker);
     }
