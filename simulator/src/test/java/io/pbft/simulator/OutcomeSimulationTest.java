@@ -66,6 +66,20 @@ class OutcomeSimulationTest {
         assertSeedsPass(LongStream.of(72));
     }
 
+    /** A replica that lags behind a jar's activation has accepted an earlier repair, and so cannot catch up. */
+    @Test
+    @Tag("slow")
+    void laggingReplicaAcceptsARepairThatDropsOnlyHeldResults() {
+        assertSeedsPass(LongStream.of(266));
+    }
+
+    /** The planner runs on the only replica that has confirmed the last batch, so it finds no batch to drop. */
+    @Test
+    @Tag("slow")
+    void repairAfterTheLastCertifiedOutcomeNeedsNoPermission() {
+        assertSeedsPass(LongStream.of(374));
+    }
+
     @Test
     void excludedBackupDelaysRepliesByLessThanAStatusInterval() {
         assertThat(ConfirmationDelay.firstViolation(1)).isEmpty();

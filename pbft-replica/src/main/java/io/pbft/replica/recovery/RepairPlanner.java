@@ -61,7 +61,9 @@ public record RepairPlanner(
     private Optional<Plan> planWithoutNewState(RepairEvidence evidence, Optional<RepairFile> previous) {
         Optional<Long> unconfirmed =
                 evidence.unconfirmedSeqs().findFirst().filter(any -> evidence.latest.confirmsOutcomes());
-        boolean mayKeep = unconfirmed.isEmpty() || evidence.ranUnchainedBatches();
+        // A kept state discards every outcome after its base, so it is used only for batches without one.
+        boolean mayKeep = (unconfirmed.isEmpty() && evidence.certifiedSeq() == evidence.stable.seq())
+                || evidence.ranUnchainedBatches();
         if (keep && mayKeep) {
             return Optional.empty();
         }
@@ -91,7 +93,12 @@ public record RepairPlanner(
                 .or(() -> seqBefore
                         .filter(any -> diverged.isPresent() || !evidence.hasDiverged())
                         .map(before -> Math.max(before, keptSeq + 1)))
-                .or(() -> unconfirmed);
+                .or(() -> unconfirmed)
+                // Peers may lack the last certificate. A repair that drops nothing carries it to them.
+                .or(() -> Optional.of(evidence.lastRevealedSeq() + 1)
+                        .filter(any -> !mayKeep)
+                        .filter(any -> evidence.hasDiverged()
+                                || !evidence.latest.signed().isEmpty()));
         if (seq.isEmpty() && evidence.latest.signed().isEmpty()) {
             throw RecoveryException.usage(
                     "replica " + evidence.latest.id() + " does not report a stuck call or a divergence."

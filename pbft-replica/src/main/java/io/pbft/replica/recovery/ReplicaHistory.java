@@ -15,6 +15,7 @@ import io.pbft.protocol.repair.RepairFile;
 import io.pbft.protocol.service.JarVersion;
 import io.pbft.replica.core.Concern;
 import io.pbft.replica.core.admin.Registry;
+import io.pbft.replica.core.admin.RepairRules;
 import io.pbft.replica.core.replicated.StoredSettings;
 import io.pbft.replica.journal.JournalContents;
 import io.pbft.replica.ledger.HeadFrames;
@@ -117,12 +118,15 @@ public record ReplicaHistory(
     private StoredSettings settings() {
         return journal.outcomes().records().stream()
                 .max(Comparator.comparingLong(OutcomeRecord::seq))
-                .flatMap(
-                        last -> BatchOutcome.decode(last).settings().getOrDefault(StoredSettings.KEY, Optional.empty()))
+                .flatMap(ReplicaHistory::settingsAfter)
                 .or(() -> states.systemEntry(journal.stable(), StoredSettings.KEY))
                 .map(StoredSettings::decode)
                 .orElseGet(() -> StoredSettings.initial(
                         cluster.clusterId(), cluster.era().genesisJars()));
+    }
+
+    private static Optional<Bytes> settingsAfter(OutcomeRecord outcome) {
+        return BatchOutcome.decode(outcome).settings().getOrDefault(StoredSettings.KEY, Optional.empty());
     }
 
     /** Returns whether the replica reveals the results of its last batches only with a certificate. */
@@ -160,9 +164,27 @@ public record ReplicaHistory(
 
     /** Returns how the repair loses results that clients may have received, whether or not it has the permission. */
     public Optional<String> loss(RepairFile file) {
-        return !confirmsOutcomes() && showsExecution(file)
+        return !confirmsOutcomes() && showsExecution(file) && !provesConfirmation(file)
                 ? Optional.of(RepairAcceptance.DROPS_EXECUTED_BATCHES)
                 : acceptance().loss(file);
+    }
+
+    /**
+     * Returns whether the last surviving batch has a certified outcome after which batches are chained. The disk of a lagging
+     * replica may not show that. See spec/repair.md.
+     */
+    private boolean provesConfirmation(RepairFile file) {
+        long lastSurvivingSeq = file.batches().values().stream()
+                .filter(each -> !each.batch().isNull())
+                .mapToLong(each -> each.certificate().seq())
+                .filter(seq -> seq < file.repair().firstDroppedSeq())
+                .reduce(file.base().seq(), Math::max);
+        return file.firstGap().isEmpty()
+                && RepairRules.certificateProblem(file, cluster.era(), verifier).isEmpty()
+                && file.outcomes().certifiedRecords().stream()
+                        .filter(outcome -> outcome.seq() == lastSurvivingSeq)
+                        .flatMap(outcome -> settingsAfter(outcome).stream())
+                        .anyMatch(settings -> StoredSettings.decode(settings).confirmsOutcomes());
     }
 
     /** Returns whether the repair executes a batch again whose outcome has changed before. */
