@@ -194,7 +194,8 @@ final class SimulatedDoctor implements Simulation.Operator {
                 peers.stream()
                         .flatMap(peer -> VoteReport.TYPES.stream()
                                 .map(type -> new Observation(peer, type, result, Long.MAX_VALUE)))
-                        .toList());
+                        .toList(),
+                true);
     }
 
     private ProbeResult accusation(ReplicaNode node, ReplicaStatus own, Set<Integer> peers) {

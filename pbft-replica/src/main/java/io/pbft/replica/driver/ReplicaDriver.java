@@ -11,6 +11,7 @@ import io.pbft.protocol.ClusterSettings;
 import io.pbft.protocol.Link;
 import io.pbft.protocol.NodeId;
 import io.pbft.protocol.Sealer;
+import io.pbft.protocol.Verifier;
 import io.pbft.protocol.governance.LedgerBudget;
 import io.pbft.protocol.membership.JarRules;
 import io.pbft.protocol.membership.Registration;
@@ -266,8 +267,8 @@ public final class ReplicaDriver {
     }
 
     /** Returns this replica's observations of its peers' votes. Thread-safe. */
-    public VoteReport voteReport() {
-        return peerVotes.report();
+    public VoteReport voteReport(Verifier verifier) {
+        return peerVotes.report(verifier);
     }
 
     public ReplicaReport report() {

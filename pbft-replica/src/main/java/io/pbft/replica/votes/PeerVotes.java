@@ -3,6 +3,7 @@ package io.pbft.replica.votes;
 import io.pbft.protocol.MessageType;
 import io.pbft.protocol.NodeId;
 import io.pbft.protocol.Statement;
+import io.pbft.protocol.Verifier;
 import io.pbft.protocol.membership.Members;
 import io.pbft.protocol.message.Checkpoint;
 import io.pbft.protocol.message.Message;
@@ -13,6 +14,7 @@ import io.pbft.protocol.message.ProposedBatch;
 import io.pbft.protocol.message.Signed;
 import io.pbft.protocol.message.Status;
 import io.pbft.protocol.message.Vote;
+import io.pbft.protocol.validation.VerifierResult;
 import io.pbft.replica.core.Config;
 import io.pbft.replica.core.Input;
 import io.pbft.replica.votes.VoteReport.Observation;
@@ -23,13 +25,13 @@ import java.util.Optional;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Compares the votes of each peer with this replica's own votes, including the votes that arrive after a quorum. It checks no
- * signature, because the connection authenticates the sender. See spec/diagnosis.md for the rules.
+ * Compares the votes of each peer with this replica's own votes, including the votes that arrive after a quorum. The protocol
+ * discards those unverified, so each report first verifies the last match of every peer. See spec/diagnosis.md for the rules.
  *
  * <p>Thread-safe, because the verifier threads report the votes that they discard.
  */
 public final class PeerVotes {
-    /** How long a different vote is reported. */
+    /** How long a different or invalid vote is reported. */
     public static final long DIFFERENCE_MILLIS = 600_000;
 
     /** The own votes that are retained of each type. A distant peer can trail a busy cluster by more than one window. */
@@ -106,16 +108,16 @@ public final class PeerVotes {
         } else if (message instanceof Signed<?> signed
                 && !(signed.statement() instanceof PrePrepare)
                 && signed.statement().signer().equals(from)) {
-            onVote(from.index(), signed.type(), signed.statement());
+            onVote(from.index(), signed.type(), signed);
         } else if (message instanceof ProposedBatch proposed && from.index() == self) {
-            onVote(self, MessageType.PREPARE, proposed.prePrepare().statement());
+            onVote(self, MessageType.PREPARE, proposed.prePrepare());
         }
     }
 
-    private synchronized void onVote(int from, MessageType type, Statement vote) {
+    private synchronized void onVote(int from, MessageType type, Signed<?> vote) {
         int index = VoteReport.TYPES.indexOf(type);
         if (index >= 0 && from == self) {
-            tables.get(index).addOwn(vote);
+            tables.get(index).addOwn(vote.statement());
         } else if (index >= 0) {
             tables.get(index).addFromPeer(from, vote);
         }
@@ -158,14 +160,18 @@ public final class PeerVotes {
         return nowMillis < disputedUntilMillis ? disputedSeq : 0;
     }
 
-    public synchronized VoteReport report() {
+    /** @param verifier verifies the messages of this era */
+    public synchronized VoteReport report(Verifier verifier) {
         List<Observation> observations = new ArrayList<>();
         for (int peer : members.ids()) {
             if (peer != self) {
-                tables.forEach(table -> table.observe(peer).ifPresent(observations::add));
+                for (Table table : tables) {
+                    table.rows[peer].verifyLastMatch(verifier);
+                    table.observe(peer).ifPresent(observations::add);
+                }
             }
         }
-        return new VoteReport(chainedSeq, observations);
+        return new VoteReport(chainedSeq, observations, true);
     }
 
     private static long seq(Statement statement) {
@@ -175,9 +181,14 @@ public final class PeerVotes {
         return statement instanceof Checkpoint checkpoint ? checkpoint.seq() : ((OutcomeVote) statement).seq();
     }
 
-    /** Returns whether two votes of one table have the same sequence number and, if they have one, the same view. */
+    /** Returns whether two votes of one table have the same sequence number and, if they have one, the same view or era. */
     private static boolean haveSamePosition(Statement a, Statement b) {
-        return seq(a) == seq(b) && (!(a instanceof Vote vote) || vote.view() == ((Vote) b).view());
+        return seq(a) == seq(b)
+                && switch (a) {
+                    case Vote vote -> vote.view() == ((Vote) b).view();
+                    case OutcomeVote vote -> vote.era() == ((OutcomeVote) b).era();
+                    default -> true;
+                };
     }
 
     private static boolean haveSameContent(Statement a, Statement b) {
@@ -234,7 +245,7 @@ public final class PeerVotes {
             own[Math.floorMod(seq(statement), own.length)] = vote;
             int primary = statement instanceof Prepare prepare ? members.primary(prepare.view()) : self;
             for (int peer = 0; peer < rows.length; peer++) {
-                Statement earlier = rows[peer].votes[Math.floorMod(seq(statement), rows[peer].votes.length)];
+                Signed<?> earlier = rows[peer].votes[Math.floorMod(seq(statement), rows[peer].votes.length)];
                 if (peer == primary && peer != self) {
                     // A PREPARE answers the primary's PRE-PREPARE, so the two match.
                     onMatch(vote, peer);
@@ -245,24 +256,29 @@ public final class PeerVotes {
         }
 
         /** Only the first vote for a position counts, as in the protocol. */
-        void addFromPeer(int peer, Statement statement) {
+        void addFromPeer(int peer, Signed<?> signed) {
+            Statement statement = signed.statement();
             Row row = rows[peer];
             int index = Math.floorMod(seq(statement), row.votes.length);
-            Statement earlier = row.votes[index];
-            if (earlier == null || !haveSamePosition(earlier, statement)) {
-                row.votes[index] = statement;
+            Signed<?> earlier = row.votes[index];
+            if (earlier == null || !haveSamePosition(earlier.statement(), statement)) {
+                row.votes[index] = signed;
                 OwnVote vote = own[Math.floorMod(seq(statement), own.length)];
                 if (vote != null) {
-                    compare(vote, peer, statement);
+                    compare(vote, peer, signed);
                 }
             }
         }
 
-        private void compare(OwnVote vote, int peer, Statement other) {
+        private void compare(OwnVote vote, int peer, Signed<?> signed) {
+            Statement other = signed.statement();
             if (!haveSamePosition(vote.statement, other)) {
                 return;
             }
             if (haveSameContent(vote.statement, other)) {
+                if (vote.order > rows[peer].matchedOrder) {
+                    rows[peer].uncheckedMatch = signed;
+                }
                 onMatch(vote, peer);
             } else if (type != MessageType.PREPARE) {
                 // A faulty primary can make correct backups prepare different batches, so such a PREPARE is only
@@ -314,7 +330,9 @@ public final class PeerVotes {
             if (row.differs()) {
                 return Optional.of(new Observation(peer, type, Result.DIFFERED, row.differedSeq));
             }
-            if (row.hasWaited(overdueMillis) || Long.bitCount(skipped & ~(skipped << 1)) >= MISSING_GAPS) {
+            if (nowMillis < row.invalidUntilMillis
+                    || row.hasWaited(overdueMillis)
+                    || Long.bitCount(skipped & ~(skipped << 1)) >= MISSING_GAPS) {
                 return Optional.of(new Observation(peer, type, Result.MISSING, expectedSeq));
             }
             Result result = Long.numberOfTrailingZeros(skipped) < RUN_MIN ? Result.INTERMITTENT : Result.MATCHED;
@@ -342,7 +360,7 @@ public final class PeerVotes {
 
     /** The votes of one type from one peer. */
     private final class Row {
-        final @Nullable Statement[] votes;
+        final @Nullable Signed<?>[] votes;
         long matchedOrder;
 
         /** The first match since {@link #matchedSeq} was 0. */
@@ -354,13 +372,18 @@ public final class PeerVotes {
         /** The time of the oldest expected vote after the last match. */
         long waitingSinceMillis = NEVER;
 
+        /** The last match, until a report has verified it. */
+        @Nullable
+        Signed<?> uncheckedMatch;
+
+        long invalidUntilMillis;
         long differedSeq;
         long differedMillis = NEVER;
         boolean reconnectedSinceDifference;
         boolean excused;
 
         Row(int votesMax) {
-            votes = new Statement[votesMax];
+            votes = new Signed<?>[votesMax];
         }
 
         boolean hasWaited(long millis) {
@@ -382,6 +405,15 @@ public final class PeerVotes {
             }
         }
 
+        /** Later valid votes do not clear the result, because a peer could otherwise pass by signing only some votes. */
+        void verifyLastMatch(Verifier verifier) {
+            Signed<?> vote = uncheckedMatch;
+            uncheckedMatch = null;
+            if (vote != null && verifier.verify(vote.statement().signer(), vote) instanceof VerifierResult.Rejected) {
+                invalidUntilMillis = nowMillis + DIFFERENCE_MILLIS;
+            }
+        }
+
         void onDifference(long seq) {
             differedSeq = differs() ? differedSeq : seq;
             differedMillis = nowMillis;
@@ -391,6 +423,8 @@ public final class PeerVotes {
         /** The peer may have restarted, so its earlier matches no longer count, and it gets some time to catch up. */
         void onConnected() {
             matchedSeq = 0;
+            uncheckedMatch = null;
+            invalidUntilMillis = 0;
             excused = false;
             reconnectedSinceDifference = true;
             if (hasWaited(overdueMillis / 2)) {

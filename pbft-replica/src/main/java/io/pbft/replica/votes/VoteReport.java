@@ -10,9 +10,10 @@ import java.util.Objects;
  *
  * @param chainedSeq the last executed batch whose outcome needs OUTCOME votes, or 0
  * @param observations at most one for each peer and type of vote; none if there is nothing to judge the peer by
+ * @param verified whether the replica has verified the signature of each reported match, which release 0.10.0 does not
  */
 @JsonIgnoreProperties(ignoreUnknown = true)
-public record VoteReport(long chainedSeq, List<Observation> observations) {
+public record VoteReport(long chainedSeq, List<Observation> observations, boolean verified) {
     /** The types of vote that are observed. A primary's PRE-PREPARE counts as its PREPARE. */
     public static final List<MessageType> TYPES =
             List.of(MessageType.PREPARE, MessageType.COMMIT, MessageType.CHECKPOINT, MessageType.OUTCOME);
@@ -24,8 +25,8 @@ public record VoteReport(long chainedSeq, List<Observation> observations) {
         /** The votes match, but one of the last few was skipped. The sequence number is that of the last match. */
         INTERMITTENT,
         /**
-         * A matching vote is overdue, or votes are skipped repeatedly. The sequence number is that of the last vote
-         * that the replica expects.
+         * A matching vote is overdue or has an invalid signature, or votes are skipped repeatedly. The sequence number
+         * is that of the last vote that the replica expects.
          */
         MISSING,
         /** A vote differed from that of f + 1 replicas. The sequence number is that of the first such vote. */

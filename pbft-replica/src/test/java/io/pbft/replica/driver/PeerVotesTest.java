@@ -1,16 +1,20 @@
 package io.pbft.replica.driver;
 
+import static io.pbft.replica.driver.DriverFixture.VERIFIER;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.pbft.crypto.Bytes;
 import io.pbft.crypto.Digest;
+import io.pbft.crypto.Signature;
 import io.pbft.protocol.MessageType;
 import io.pbft.protocol.NodeId;
 import io.pbft.protocol.Statement;
+import io.pbft.protocol.Verifier;
 import io.pbft.protocol.message.Checkpoint;
 import io.pbft.protocol.message.Commit;
 import io.pbft.protocol.message.OutcomeVote;
 import io.pbft.protocol.message.Prepare;
+import io.pbft.protocol.message.Signed;
 import io.pbft.protocol.message.Status;
 import io.pbft.replica.core.Input;
 import io.pbft.replica.votes.PeerVotes;
@@ -31,6 +35,11 @@ class PeerVotesTest {
         votes.onMessage(vote.signer(), DriverFixture.signed(vote));
     }
 
+    private void receiveForged(Statement vote) {
+        Signature ofOtherVote = DriverFixture.signed(new Commit(1, 1, OTHER, 3)).signature();
+        votes.onMessage(vote.signer(), new Signed<>(vote, ofOtherVote));
+    }
+
     private void commit(long seq, int... replicas) {
         IntStream.of(replicas).forEach(replica -> receive(new Commit(1, seq, DIGEST, replica)));
     }
@@ -46,7 +55,7 @@ class PeerVotesTest {
     }
 
     private List<String> observed() {
-        return votes.report().observations().stream()
+        return votes.report(VERIFIER).observations().stream()
                 .filter(each -> each.peer() == 3)
                 .map(each -> each.type() + " " + each.result() + " " + each.seq())
                 .toList();
@@ -84,7 +93,7 @@ class PeerVotesTest {
         receive(new Checkpoint(8, DIGEST, 0));
         waitMillis(2L * OVERDUE_MILLIS);
 
-        assertThat(votes.report().observations()).isEmpty();
+        assertThat(votes.report(VERIFIER).observations()).isEmpty();
     }
 
     @Test
@@ -92,7 +101,7 @@ class PeerVotesTest {
         IntStream.range(0, 4).forEach(id -> receive(new OutcomeVote(0, 5, id == 0 ? OTHER : DIGEST, id)));
         waitMillis(OVERDUE_MILLIS);
 
-        assertThat(votes.report().observations()).isEmpty();
+        assertThat(votes.report(VERIFIER).observations()).isEmpty();
         assertThat(votes.differingOutcomeSeq()).isEqualTo(5);
     }
 
@@ -136,7 +145,7 @@ class PeerVotesTest {
         waitMillis(OVERDUE_MILLIS);
 
         assertThat(observed()).containsExactly("PREPARE MISSING 1", "COMMIT MISSING 1");
-        assertThat(votes.report().hasMatch(1, MessageType.PREPARE, 1))
+        assertThat(votes.report(VERIFIER).hasMatch(1, MessageType.PREPARE, 1))
                 .as("the primary")
                 .isTrue();
     }
@@ -185,6 +194,59 @@ class PeerVotesTest {
     }
 
     @Test
+    void matchWithAnInvalidSignatureIsMissingForTenMinutesOrUntilThePeerReconnects() {
+        commit(1, 0, 1);
+        receiveForged(new Commit(1, 1, DIGEST, 3));
+        assertThat(observed()).containsExactly("COMMIT MISSING 1");
+
+        commit(2, 0, 1, 3);
+        waitMillis(PeerVotes.DIFFERENCE_MILLIS - 1_000);
+        assertThat(observed()).containsExactly("COMMIT MISSING 2");
+        waitMillis(1_000);
+        assertThat(observed()).containsExactly("COMMIT MATCHED 2");
+
+        commit(3, 0, 1);
+        receiveForged(new Commit(1, 3, DIGEST, 3));
+        assertThat(observed()).containsExactly("COMMIT MISSING 3");
+        votes.onInput(new Input.ConnectionChanged(3, true));
+        commit(4, 0, 1, 3);
+        assertThat(observed()).containsExactly("COMMIT MATCHED 4");
+    }
+
+    @Test
+    void validOlderVoteDoesNotHideAnInvalidSignature() {
+        for (long seq = 1; seq <= 2; seq++) {
+            receive(new Prepare(1, seq, DIGEST, 0));
+        }
+        receiveForged(new Prepare(1, 2, DIGEST, 3));
+        receive(new Prepare(1, 1, DIGEST, 3));
+        receiveForged(new OutcomeVote(0, 2, DIGEST, 3));
+        receive(new OutcomeVote(0, 2, DIGEST, 0));
+
+        assertThat(observed()).containsExactly("PREPARE MISSING 2", "OUTCOME MISSING 2");
+    }
+
+    /** A correct peer may send such a vote at the boundary, and it is not valid in this era. */
+    @Test
+    void outcomeOfADifferentEraIsNeitherAMatchNorInvalid() {
+        receive(new OutcomeVote(0, 5, DIGEST, 0));
+        receive(new OutcomeVote(1, 5, DIGEST, 3));
+        assertThat(observed()).isEmpty();
+
+        receive(new OutcomeVote(0, 5, DIGEST, 3));
+        assertThat(observed()).containsExactly("OUTCOME MATCHED 5");
+    }
+
+    @Test
+    void reportsVerifyOnlyTheLastMatchOfEachPeerOnce() {
+        Verifier verifier = DriverFixture.verifier(DriverFixture.SCHEME, 100);
+        IntStream.rangeClosed(1, 20).forEach(seq -> commit(seq, 0, 1, 2, 3));
+
+        assertThat(votes.report(verifier)).isEqualTo(votes.report(verifier));
+        assertThat(verifier.cacheMisses()).isEqualTo(3);
+    }
+
+    @Test
     void driverObservesAVoteThatItDiscardsUnverified() {
         DriverFixture bench = new DriverFixture(input -> List.of());
         long farAhead = 1_000_000;
@@ -194,7 +256,7 @@ class PeerVotesTest {
                     .isTrue();
         }
 
-        assertThat(bench.driver.voteReport().observations())
+        assertThat(bench.driver.voteReport(VERIFIER).observations())
                 .containsExactly(
                         new VoteReport.Observation(3, MessageType.COMMIT, VoteReport.Result.MATCHED, farAhead));
     }

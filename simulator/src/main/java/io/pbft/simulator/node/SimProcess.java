@@ -169,7 +169,8 @@ final class SimProcess {
     }
 
     Diagnostics diagnostics() {
-        return new Diagnostics(driver.report(), driver.transferReport(), driver.voteReport(), counters, evidence);
+        return new Diagnostics(
+                driver.report(), driver.transferReport(), driver.voteReport(verifier), counters, evidence);
     }
 
     void countRejection(NodeId from, Rejection reason) {

@@ -61,6 +61,6 @@ final class MarginChecks {
                         verdict.how(),
                         "This does not prove that it is faulty. Check its log, its load and its connections. A faulty"
                                 + " primary can also exclude it. The finding clears when its peers receive its next"
-                                + " matching votes.");
+                                + " matching votes. If its signatures were invalid, restart it first.");
     }
 }

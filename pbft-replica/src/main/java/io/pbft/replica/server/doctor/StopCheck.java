@@ -144,22 +144,27 @@ public record StopCheck(Answer answer, List<String> reasons, List<String> notObs
 
     /** Lists a type of vote unless it matched on every link of the group during this check. */
     private static List<String> notObserved(List<ProbeResult> voters, List<Integer> group, long fromSeq) {
-        Stream<String> votes = VoteReport.TYPES.stream()
-                .filter(type -> !voters.stream()
-                        .filter(probe -> group.contains(probe.id()))
-                        .allMatch(probe -> hasMatches(probe, group, type, fromSeq)))
-                .map(type -> type + " votes");
-        Stream<String> others = Stream.of(
-                "a view change",
-                "a state transfer",
-                "replies to clients",
-                "the signatures of votes that arrived after a quorum");
-        return Stream.concat(votes, others).toList();
+        List<ProbeResult> members =
+                voters.stream().filter(probe -> group.contains(probe.id())).toList();
+        List<String> result = new ArrayList<>();
+        VoteReport.TYPES.stream()
+                .filter(type -> !members.stream().allMatch(probe -> hasMatches(probe, group, type, fromSeq)))
+                .forEach(type -> result.add(type + " votes"));
+        result.addAll(List.of("a view change", "a state transfer", "replies to clients"));
+        if (!members.stream().allMatch(StopCheck::hasVerifiedMatches)) {
+            result.add("the signatures of votes that arrived after a quorum");
+        }
+        return List.copyOf(result);
     }
 
     private static boolean hasMatches(ProbeResult probe, List<Integer> peers, MessageType type, long fromSeq) {
         VoteReport votes = Objects.requireNonNull(probe.report()).votes();
         return votes != null
                 && peers.stream().allMatch(peer -> peer == probe.id() || votes.hasMatch(peer, type, fromSeq));
+    }
+
+    private static boolean hasVerifiedMatches(ProbeResult probe) {
+        VoteReport votes = Objects.requireNonNull(probe.report()).votes();
+        return votes != null && votes.verified();
     }
 }

@@ -1,6 +1,7 @@
 package io.pbft.replica.server.runtime;
 
 import io.pbft.checkpoint.journal.SegmentJournal;
+import io.pbft.protocol.Verifier;
 import io.pbft.replica.core.Input;
 import io.pbft.replica.core.ReplicaReport;
 import io.pbft.replica.driver.ReplicaDriver;
@@ -34,7 +35,8 @@ final class EraMonitoring {
             CoreLoop loop,
             EraStorage eraStorage,
             Transport transport,
-            EraConfiguration configuration) {
+            EraConfiguration configuration,
+            Verifier verifier) {
         this.context = context;
         this.loop = loop;
         this.eraStorage = eraStorage;
@@ -57,7 +59,7 @@ final class EraMonitoring {
         loop.setOnReport(registry::update);
         clusterMonitor.setSettingsSource(registry::settings);
         clusterMonitor.setHighestCommitSource(() -> highestCommit(driver));
-        clusterMonitor.setVoteSource(driver::voteReport);
+        clusterMonitor.setVoteSource(() -> driver.voteReport(verifier));
         clusterMonitor.setDivergenceSource(loop::divergentBatch);
         clusterMonitor.setRoundTripSource(context.roundTripMillis);
         this.adminSources = new AdminEndpoint.Sources(

@@ -127,7 +127,7 @@ public final class EraServer implements AutoCloseable {
             EraCore.StartParameters start = new EraCore.StartParameters(
                     config, sealer(scheme, privateKey), services.machine(), disk, recovered);
             this.core = new EraCore(context, start, network, outbox, replies, listener, this::monitoring);
-            this.monitoring = new EraMonitoring(context, core.loop(), eraStorage, transport, configuration);
+            this.monitoring = new EraMonitoring(context, core.loop(), eraStorage, transport, configuration, verifier);
 
             jars.checkActiveVersions();
             listener.onVersionsMayHaveChanged();

@@ -113,7 +113,7 @@ public final class ClusterMonitor implements AutoCloseable {
     private volatile Supplier<Optional<Long>> highestCommit = Optional::empty;
 
     private volatile Supplier<Optional<DivergentBatch>> divergentBatch = Optional::empty;
-    private volatile Supplier<VoteReport> votes = () -> new VoteReport(0, List.of());
+    private volatile Supplier<VoteReport> votes = () -> new VoteReport(0, List.of(), false);
     private volatile boolean stopped;
     private int ticks;
 

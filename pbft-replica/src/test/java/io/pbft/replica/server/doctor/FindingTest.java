@@ -340,7 +340,8 @@ class FindingTest {
     }
 
     private void observes(int id, Result result) {
-        VoteReport votes = new VoteReport(0, List.of(new VoteReport.Observation(3, MessageType.COMMIT, result, 9)));
+        VoteReport votes =
+                new VoteReport(0, List.of(new VoteReport.Observation(3, MessageType.COMMIT, result, 9)), true);
         seen.set(id, Reports.with(seen.get(id), votes, Map.of()));
     }
 

@@ -3,6 +3,7 @@ package io.pbft.replica.server.doctor;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.fasterxml.jackson.databind.ObjectMapper;
+import com.fasterxml.jackson.databind.node.ObjectNode;
 import io.pbft.crypto.Bytes;
 import io.pbft.crypto.Digest;
 import io.pbft.crypto.Ed25519;
@@ -67,7 +68,7 @@ class MarginTest {
                         VoteReport.TYPES.stream().map(type -> new Observation(peer, type, Result.MATCHED, LAST_SEQ)))
                 .map(each -> selected.test(each) ? new Observation(each.peer(), each.type(), result, LAST_SEQ) : each)
                 .toList();
-        seen.set(id, Reports.with(seen.get(id), new VoteReport(chainedSeq, all), Map.of()));
+        seen.set(id, Reports.with(seen.get(id), new VoteReport(chainedSeq, all, true), Map.of()));
     }
 
     private void misses(int reporter, int peer) {
@@ -191,6 +192,19 @@ class MarginTest {
     }
 
     @Test
+    void yesListsTheSignaturesIfARemainingReplicaDoesNotVerifyThem() throws IOException {
+        healthy(4);
+        ObjectMapper json = new ObjectMapper();
+        ObjectNode released = json.valueToTree(seen.get(0).report().votes());
+        released.remove("verified");
+        seen.set(0, Reports.with(seen.get(0), json.treeToValue(released, VoteReport.class), Map.of()));
+
+        assertThat(stop(3).answer()).isEqualTo(Answer.YES);
+        assertThat(stop(3).notObserved()).anyMatch(text -> text.contains("signatures"));
+        assertThat(stop(0).notObserved()).containsExactly("a view change", "a state transfer", "replies to clients");
+    }
+
+    @Test
     void noteAboutUnobservedCommitsClaimsNoCause() {
         healthy(4);
         IntStream.range(0, 3)
@@ -215,7 +229,7 @@ class MarginTest {
                 List<Observation> all =
                         new ArrayList<>(seen.get(0).report().votes().observations());
                 all.add(weak);
-                seen.set(0, Reports.with(seen.get(0), new VoteReport(0, all), Map.of()));
+                seen.set(0, Reports.with(seen.get(0), new VoteReport(0, all, true), Map.of()));
 
                 assertThat(stop(3).notObserved())
                         .filteredOn(text -> text.endsWith(" votes"))
