@@ -47,6 +47,8 @@ import org.jetbrains.annotations.ApiStatus;
  * returns their operators, who cannot approve changes, and the file need not list any client.
  * <li>"services" lists the name, version and SHA-256 digest of each jar that a genesis names. Later eras omit it.
  * <li>"predecessor" names the cluster and the state that the genesis of a successor continues. Later eras omit it.
+ * <li>"initialState" names the state from which a restored or imported cluster starts, if the replicas' keys were not
+ * available to sign it. Later eras omit it.
  * </ul>
  *
  * @param clusterId included in every signature, so that a signature from one cluster is invalid in any other

@@ -161,6 +161,16 @@ public record Era(
         return new Era(number, id, other.base(), members, leader, recovery, charter, genesisJars, Optional.of(other));
     }
 
+    /** Internal. Returns era 0 of a restored or imported cluster, which starts from the state with this root. */
+    public Era withInitialState(long seq, Digest root) {
+        return new Era(number, id, new CheckpointCertificate(seq, root, List.of()), members, leader, recovery, charter);
+    }
+
+    /** Internal. Returns whether this era is the result of {@link #withInitialState}. */
+    public boolean hasInitialState() {
+        return number == 0 && base.seq() > 0 && predecessor.isEmpty();
+    }
+
     /** Returns the view in which this era starts. */
     public long firstView() {
         return number << VIEW_BITS | members.rank(leader);

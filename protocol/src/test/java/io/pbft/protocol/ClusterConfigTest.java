@@ -48,6 +48,24 @@ class ClusterConfigTest {
     }
 
     @Test
+    void initialStateIsTheBaseOfEraZeroOnly() {
+        String root = "ab".repeat(32);
+        String field = "\"initialState\": {\"seq\": 600000000000, \"root\": \"" + root + "\"}, ";
+        String era = "\"era\": {\"number\": 1, \"id\": \"" + root + "\", \"base\": 1, \"root\": \"" + root
+                + "\", \"leader\": 0}, ";
+
+        ClusterConfig restored = parse("{" + field + json.substring(1));
+
+        assertThat(restored.era().base().seq()).isEqualTo(600_000_000_000L);
+        assertThat(parse(restored.toJson())).isEqualTo(restored);
+        refused("{", "{" + field + era, "initialState: expected only in era 0 of a cluster without a charter");
+        refused(
+                "{",
+                "{" + field.replace("600000000000", "0"),
+                "initialState.seq: expected a sequence number from 1 on, found 0");
+    }
+
+    @Test
     void nodesAreFoundByTheirId() {
         assertThat(config.has(NodeId.replica(3))).isTrue();
         assertThat(config.has(NodeId.replica(4))).isFalse();
@@ -108,7 +126,7 @@ class ClusterConfigTest {
                 "\"clusterId\"",
                 "\"clusterID\"",
                 "clusterID: unknown field; expected one of clusterId, replicas, clients, parameters, administrators,"
-                        + " era, charter, services, predecessor");
+                        + " era, charter, services, predecessor, initialState");
         refused(
                 "\"port\" : 7000,",
                 "\"port\" : 7000, \"port\" : 7000,",

@@ -65,7 +65,8 @@ public final class ClusterConfigJson {
                 "era",
                 "charter",
                 "services",
-                "predecessor");
+                "predecessor",
+                "initialState");
         Digest clusterId = parseDigest("clusterId", requireField("", root, "clusterId"));
         List<ReplicaInfo> replicas = new ArrayList<>();
         List<JsonNode> replicaNodes = requireArray("replicas", requireField("", root, "replicas"), Limits.REPLICAS_MAX);
@@ -96,8 +97,24 @@ public final class ClusterConfigJson {
         if (root.has("predecessor")) {
             era = era.withPredecessor(PredecessorJson.parse(this, file, root.get("predecessor")));
         }
+        if (root.has("initialState")) {
+            era = parseInitialState("initialState", root.get("initialState"), era);
+        }
         ClusterConfigRules.checkCharter(file, clusterId, replicas, parameters, era);
         return new ClusterConfig(clusterId, replicas, clients, parameters, administrators, era);
+    }
+
+    private Era parseInitialState(String path, JsonNode node, Era era) {
+        checkKnownFields(path, node, "seq", "root");
+        JsonNode seq = requireField(path, node, "seq");
+        if (era.number() > 0 || era.charter().exists()) {
+            throw new ConfigException(file, path, "expected only in era 0 of a cluster without a charter");
+        }
+        if (!seq.isIntegralNumber() || seq.longValue() < 1) {
+            throw mismatchException(childPath(path, "seq"), "a sequence number from 1 on", seq);
+        }
+        return era.withInitialState(
+                seq.longValue(), parseDigest(childPath(path, "root"), requireField(path, node, "root")));
     }
 
     private List<JarVersion> parseJars(String path, JsonNode list) {
@@ -467,6 +484,12 @@ public final class ClusterConfigJson {
                     .put("sha256", jar.digest().toHex());
         }
         config.era().predecessor().ifPresent(old -> PredecessorJson.write(old, root.putObject("predecessor")));
+        if (config.era().hasInitialState()) {
+            CheckpointCertificate base = config.era().base();
+            root.putObject("initialState")
+                    .put("seq", base.seq())
+                    .put("root", base.state().toHex());
+        }
         if (config.era().number() > 0) {
             Era era = config.era();
             root.putObject("era")

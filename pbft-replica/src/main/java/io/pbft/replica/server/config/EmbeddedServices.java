@@ -16,7 +16,7 @@ public final class EmbeddedServices {
     /**
      * Refuses the first start of a founding replica if the founders have excluded its services. Any other start, including a
      * rejoin, is allowed, because the cluster may confirm all outcomes by now, and the replica cannot know that before it has
-     * caught up. The same applies to a successor, whose setting is in its initial state. Such a replica refuses the
+     * caught up. The same applies to a successor or a restored cluster, whose setting is in its initial state. Such a replica refuses the
      * calls to these services instead.
      *
      * @throws ConfigException if the services would be refused
@@ -24,9 +24,8 @@ public final class EmbeddedServices {
     public static void requireAllowed(
             int id, ClusterConfig cluster, ReplicaFolder folder, StateMachine machine, boolean rejoins) {
         InitialServices declared = ClusterIds.initialServices(cluster.clusterId());
-        boolean isFounder = cluster.era().number() == 0
-                && cluster.era().predecessor().isEmpty()
-                && cluster.replica(id).isPresent();
+        boolean isFounder =
+                cluster.era().base().seq() == 0 && cluster.replica(id).isPresent();
         if (isFounder
                 && !rejoins
                 && !declared.embedded()

@@ -193,6 +193,12 @@ public final class StoredConfiguration {
                     "found " + first.clusterId() + ", but cluster.json belongs to cluster " + cluster.clusterId()
                             + ". Copy this file from another replica's data directory");
         }
+        if (cluster.era().number() == 0
+                && first.era().number() == 0
+                && !first.era().base().equals(cluster.era().base())) {
+            throw changedFieldException(
+                    "initialState", "it cannot change. Restore it from " + directory.firstCluster());
+        }
         Optional<String> edited = manuallyEditedField(first);
         if (edited.isPresent() && DirectoryMarkers.hasNeverStarted(directory)) {
             throw changedFieldException(

@@ -84,6 +84,19 @@ class StoredConfigurationTest {
     }
 
     @Test
+    void initialStateCannotBeRemoved() {
+        folder.keepFirstCluster(new ClusterConfig(
+                CLUSTER,
+                CONFIG.replicas(),
+                CONFIG.clients(),
+                CONFIG.parameters(),
+                CONFIG.administrators(),
+                CONFIG.era().withInitialState(64, CLUSTER)));
+
+        assertThatThrownBy(() -> new StoredConfiguration(folder, CONFIG)).hasMessageContaining("initialState");
+    }
+
+    @Test
     void executionParametersSurviveACompatibleEdit() {
         new StoredConfiguration(folder, CONFIG);
         StoredConfiguration next = new StoredConfiguration(folder, config(4, 2, 0, parameters(64, 256, 2_000, 4_096)));
