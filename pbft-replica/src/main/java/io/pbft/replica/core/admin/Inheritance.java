@@ -11,14 +11,11 @@ import io.pbft.protocol.governance.Identities;
 import io.pbft.protocol.governance.Organization;
 import io.pbft.protocol.membership.EraConfig;
 import io.pbft.protocol.membership.Registration;
-import io.pbft.replica.core.Config;
-import io.pbft.replica.core.ExecutionParameters;
 import io.pbft.replica.core.GenesisRegistry;
 import io.pbft.replica.core.replicated.StoredSettings;
 import io.pbft.replica.core.replicated.SystemEntry;
 import java.util.ArrayList;
 import java.util.Collections;
-import java.util.Comparator;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
@@ -48,14 +45,9 @@ public final class Inheritance {
      * @throws IllegalArgumentException if these founders may not continue the cluster
      */
     public Inheritance(ClusterConfig cluster, List<StateView.Entry> system, EraConfig founders, Digest successorId) {
-        SystemEntry.requireKnown(system);
-        // Use the last adopted plan even if its era had not started when the backup was taken. If that plan expels an
-        // organization, the previous charter would still count it towards the threshold for founding a successor.
-        Optional<EraConfig> adopted = ReconfigurationState.storedPlans(system, 1).stream()
-                .map(plan -> EraConfig.of(plan.plan()))
-                .max(Comparator.comparingLong(EraConfig::era));
-        GenesisRegistry genesis = adopted.isPresent() ? GenesisRegistry.NONE : GenesisRegistry.of(cluster);
-        lastConfig = adopted.or(genesis::founding)
+        OldCluster old = new OldCluster(cluster, system);
+        registry = old.registry;
+        lastConfig = old.certifiedConfig()
                 .filter(config -> config.charter().exists())
                 .orElseThrow(() -> new IllegalArgumentException("its cluster has no charter. Use 'pbft restore'"));
         Charter charter = lastConfig.charter();
@@ -66,13 +58,10 @@ public final class Inheritance {
                             + " are founders with the same name and approval key. Copy the directory 'approval'"
                             + " to the new directory before you run 'pbft org create'");
         }
-        List<ExecutionParameters> terms = List.of(ExecutionParameters.of(0, 0, lastConfig.parameters()));
-        registry = new Registry(new Config(0, cluster.quorum(), 0, lastConfig.parameters(), terms, genesis));
-        registry.load(system);
         copyEntries(cluster.clusterId(), successorId, system);
         inheritClients(founders.charter());
         inheritExpulsions();
-        retireKeys(founders);
+        retireKeys(founders, old.usedKeys());
     }
 
     private void copyEntries(Digest clusterId, Digest successorId, List<StateView.Entry> system) {
@@ -132,10 +121,7 @@ public final class Inheritance {
     }
 
     /** Reserves every key of the old cluster. Only a continuing organization may keep its approval and operator keys. */
-    private void retireKeys(EraConfig founders) {
-        Set<Bytes> used = registry.registrations().registeredKeys();
-        registry.reconfiguration().adoptedKeys().forEach(key -> used.add(key.encoded()));
-        lastConfig.keys().forEach(key -> used.add(key.encoded()));
+    private void retireKeys(EraConfig founders, Set<Bytes> used) {
         List<PublicKey> assigned = new ArrayList<>(founders.keys());
         for (String name : continuing) {
             Organization founder = founders.charter().organization(name).orElseThrow();
