@@ -19,6 +19,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Set;
 import java.util.regex.Pattern;
+import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import java.util.zip.Adler32;
 import org.junit.jupiter.api.Tag;
@@ -44,7 +45,6 @@ class RiskGuardsTest {
     /** The directory does not exist, so no server could start even if its guard failed. */
     @ParameterizedTest
     @CsvSource({
-        "import-zookeeper --dir D --host 0.0.0.0 ., 0.0.0.0:7000 is a wildcard",
         "init --dir D --services kv --replica a:1 --replica b:1 --replica c:1 --replica d:1, keys of all replicas",
         "init --dir D --services kv --host 0.0.0.0, 0.0.0.0:7000 is a wildcard",
         "init --dir D --services kv --replica [::]:1 --replica b:1 --replica c:1 --replica d:1, [::]:1 is a wildcard",
@@ -58,7 +58,7 @@ class RiskGuardsTest {
         CommandRun run = run(line);
 
         assertThat(run.err()).contains(warning, "--accept-risks");
-        assertThat(run.exit()).isEqualTo(line.matches("(init|import).*") ? Exit.NEGATIVE_RESULT : 2);
+        assertThat(run.exit()).isEqualTo(line.startsWith("init") ? Exit.NEGATIVE_RESULT : 2);
         assertThat(temp).isEmptyDirectory();
     }
 
@@ -138,17 +138,45 @@ class RiskGuardsTest {
                 .isEqualTo(warns);
     }
 
-    @Test
-    void importDisablesGuests() throws IOException {
+    private Path emptySnapshot() throws IOException {
         // The snapshot has a header, no sessions or ACLs, an empty root node, an end marker and a checksum.
         ByteBuffer snapshot = ByteBuffer.allocate(113).putInt(0x5a4b534e).putInt(2);
         snapshot.position(32).putLong(-1).position(100).putInt(1).put((byte) '/');
         Adler32 checksum = new Adler32();
         checksum.update(snapshot.array(), 0, snapshot.position());
         snapshot.putLong(checksum.getValue());
-        Path file = Files.write(temp.resolve("snapshot.0"), snapshot.array());
+        return Files.write(temp.resolve("snapshot.0"), snapshot.array());
+    }
 
-        CommandRun run = run("import-zookeeper --dir D --snapshot-only " + file);
+    @Test
+    void importShowsTheRisksOfItsLayoutAndItsLogsTogether() throws IOException {
+        emptySnapshot();
+        Files.createFile(temp.resolve("log.1"));
+
+        CommandRun run = run("import-zookeeper --dir D --replica a:1 --replica b:1 --replica c:1 --replica :2 " + temp);
+
+        assertThat(run.err()).contains("keys of all replicas", "0.0.0.0:2 is a wildcard", "truncated copy");
+        assertThat(run.exit()).isEqualTo(Exit.NEGATIVE_RESULT);
+        assertThat(temp.resolve("cluster")).doesNotExist();
+    }
+
+    @Test
+    void importWithPublicKeysWritesPacksAndTheState() throws IOException {
+        String keys = Stream.generate(ClusterDirectory::placeholderKey)
+                .limit(4)
+                .map(key -> " --public-key " + key)
+                .collect(Collectors.joining());
+
+        CommandRun run = run("import-zookeeper --dir D --snapshot-only " + emptySnapshot() + keys);
+
+        assertThat(run.exit()).as(run.err()).isZero();
+        assertThat(temp.resolve("cluster")).isDirectoryNotContaining("glob:**/replica-*");
+        assertThat(temp.resolve("cluster/packs")).isDirectoryContaining("glob:**/initial-*.state");
+    }
+
+    @Test
+    void importDisablesGuests() throws IOException {
+        CommandRun run = run("import-zookeeper --dir D --snapshot-only " + emptySnapshot());
 
         assertThat(run.exit()).as(run.err()).isZero();
         assertThat(disabledServices()).containsExactly(BuiltInService.GUEST);

@@ -64,7 +64,7 @@ public final class BackupCheck {
     /**
      * The summary of a fully verified backup.
      *
-     * @param settings the entry with the cluster's settings, if the state has one
+     * @param settings system entries, including the one with the cluster's settings if the state has it
      */
     record VerifiedBackup(
             JournalPlan journal,

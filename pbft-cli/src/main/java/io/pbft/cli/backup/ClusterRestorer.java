@@ -4,10 +4,12 @@ import io.pbft.checkpoint.State;
 import io.pbft.checkpoint.StorageFailure;
 import io.pbft.checkpoint.durable.LmdbStateStore;
 import io.pbft.checkpoint.durable.TemporaryState;
-import io.pbft.checkpoint.io.CopyOnWrite;
+import io.pbft.checkpoint.io.Directories;
 import io.pbft.checkpoint.journal.JournalEntry;
 import io.pbft.checkpoint.journal.SegmentJournal;
 import io.pbft.checkpoint.tree.StateEntry;
+import io.pbft.cli.cluster.ClusterDirectory;
+import io.pbft.cli.cluster.InitialStateFile;
 import io.pbft.crypto.Bytes;
 import io.pbft.crypto.Digest;
 import io.pbft.crypto.Ed25519;
@@ -29,11 +31,8 @@ import io.pbft.replica.core.replicated.SystemEntry;
 import io.pbft.replica.server.ReplicaFolder;
 import io.pbft.replica.server.files.DirectoryMarkers;
 import java.io.IOException;
-import java.nio.ByteBuffer;
-import java.nio.channels.FileChannel;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.nio.file.StandardOpenOption;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
@@ -44,9 +43,10 @@ import java.util.concurrent.LinkedBlockingQueue;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Seeds the replicas of a new cluster with a state from a backup. The result looks as if all replicas had stopped right
- * after a checkpoint: each has the state and a journaled certificate signed by a quorum. This requires the replicas'
- * private keys, which are in one place only while a cluster is being created. The protocol is not involved.
+ * Seeds the replicas of a new cluster with a state from a backup. If their private keys are here, the result looks as if
+ * all replicas had stopped right after a checkpoint: each has the state and a journaled certificate signed by a quorum.
+ * Otherwise, the configuration names the state, as that of a successor does, and the state becomes an
+ * {@link InitialStateFile}. The protocol is not involved.
  *
  * <p>The application's entries, the agreed time and the settings are copied. The other system entries are created from
  * scratch, because registered clients and cached replies belong to the old cluster.
@@ -57,18 +57,16 @@ public final class ClusterRestorer implements AutoCloseable {
     /** The bytes written per intermediate checkpoint, which bounds the changes held in memory. */
     private static final long BYTES_PER_CHECKPOINT = 16L << 20;
 
-    private static final int COPY_CHUNK_BYTES = 1 << 20;
-
     private final Path directory;
-    private final ClusterConfig cluster;
     private final CallbackExecutor completions = new CallbackExecutor();
     private final TemporaryState state;
     private final Map<Bytes, Optional<Bytes>> copiedEntries = new TreeMap<>();
     private final List<Bytes> oldSystemKeys = new ArrayList<>();
+    private ClusterConfig cluster;
     private @Nullable StoredSettings settings;
     private long bytesSinceCheckpoint;
 
-    /** Starts with an empty state in {@code directory}, whose replica directories must contain keys but no data. */
+    /** Starts with an empty state in {@code directory}, whose replica directories must contain no data. */
     public ClusterRestorer(Path directory, ClusterConfig cluster) {
         this(directory, cluster, createEmptyState(ReplicaFolder.of(directory, 0).path()));
     }
@@ -87,6 +85,7 @@ public final class ClusterRestorer implements AutoCloseable {
     /** Starts with the state of a backup, which it moves from {@code loaded} to the first replica. */
     static ClusterRestorer ofLoadedState(Path loaded, Path directory, ClusterConfig cluster) throws IOException {
         ReplicaFolder first = ReplicaFolder.of(directory, 0);
+        DurableFiles.createDirectories(first.path());
         DurableFiles.rename(new ReplicaFolder(loaded).state(), first.state());
         ClusterRestorer restorer = new ClusterRestorer(directory, cluster, new TemporaryState(first.path()));
         restorer.state.store().scanDurable(true, Bytes.EMPTY, (key, value) -> {
@@ -149,10 +148,24 @@ public final class ClusterRestorer implements AutoCloseable {
         oldSystemKeys.forEach(key -> system.putIfAbsent(key, Optional.empty()));
         Digest root = state.checkpoint(begins, system);
         state.close();
+        ReplicaFolder first = replicaDirectory(0);
+        if (!Files.exists(first.key())) {
+            cluster = new ClusterConfig(
+                    cluster.clusterId(),
+                    cluster.replicas(),
+                    cluster.clients(),
+                    cluster.parameters(),
+                    cluster.administrators(),
+                    cluster.era().withInitialState(begins, root));
+            Path packs = new ClusterDirectory(directory).publicPackFile(0).resolveSibling("");
+            DurableFiles.rename(
+                    InitialStateFile.of(first),
+                    DurableFiles.createDirectories(packs).resolve(InitialStateFile.name(cluster)));
+            Directories.delete(first.path());
+            return begins;
+        }
         for (int id = 1; id < cluster.replicas().size(); id++) {
-            copy(
-                    replicaDirectory(0).state().resolve("data.mdb"),
-                    replicaDirectory(id).state());
+            InitialStateFile.copy(InitialStateFile.of(first), replicaDirectory(id));
         }
         CheckpointCertificate proof = signCertificate(begins, root);
         for (int id = 0; id < cluster.replicas().size(); id++) {
@@ -161,21 +174,9 @@ public final class ClusterRestorer implements AutoCloseable {
         return begins;
     }
 
-    /** Avoids {@link Files#copy}, which may share the blocks of the two files, so that overwriting them needs space. */
-    private static void copy(Path file, Path folder) throws IOException {
-        CopyOnWrite.disable(DurableFiles.createDirectories(folder));
-        Path copy = folder.resolve(file.getFileName());
-        try (FileChannel from = FileChannel.open(file);
-                FileChannel to =
-                        DurableFiles.openPrivate(copy, StandardOpenOption.CREATE_NEW, StandardOpenOption.WRITE)) {
-            ByteBuffer chunk = ByteBuffer.allocateDirect(COPY_CHUNK_BYTES);
-            while (from.read(chunk) >= 0 || chunk.position() > 0) {
-                to.write(chunk.flip());
-                chunk.compact();
-            }
-            to.force(true);
-        }
-        DurableFiles.syncDirectory(folder);
+    /** Returns the configuration with which the replicas must start after {@link #finish}. */
+    ClusterConfig cluster() {
+        return cluster;
     }
 
     private CheckpointCertificate signCertificate(long seq, Digest root) {

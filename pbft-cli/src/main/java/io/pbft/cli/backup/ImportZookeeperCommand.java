@@ -19,9 +19,12 @@ import java.io.PrintWriter;
 import java.nio.file.FileSystemException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.List;
 import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.Callable;
+import java.util.function.Consumer;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Model.CommandSpec;
@@ -41,7 +44,9 @@ import picocli.CommandLine.Spec;
             "Examples:",
             "  pbft import-zookeeper --dir NEW /var/lib/zookeeper",
             "  pbft import-zookeeper --dir NEW /data/zk --log-dir /wal/zk",
-            "  pbft import-zookeeper --dir NEW --snapshot-only snapshot.300001a2f"
+            "  pbft import-zookeeper --dir NEW --snapshot-only snapshot.300001a2f",
+            "",
+            LayoutOptions.SEVERAL_MACHINES_HELP
         })
 public final class ImportZookeeperCommand implements Callable<Integer> {
     @Spec
@@ -81,26 +86,27 @@ public final class ImportZookeeperCommand implements Callable<Integer> {
         ClusterDirectory directory = dir.clusterDirectory();
         ClusterDirectory.Layout planned =
                 layoutOptions.layout().withServices(new InitialServices(Set.of(BuiltInService.GUEST), false));
-        risks.confirm(RiskOptions.wildcardRisks(planned.replicaAddresses()));
+        List<String> found = new ArrayList<>(planned.risks());
         // Read and validate everything first, so that bad input leaves nothing behind.
-        ImportedTree tree = readTree();
-        directory.create(planned, cluster -> writeInitialState(tree, directory, cluster));
+        ImportedTree tree = readTree(found::add);
+        risks.confirm(found);
+        ClusterConfig cluster = directory.create(planned, created -> writeInitialState(tree, directory, created));
 
         PrintWriter out = spec.commandLine().getOut();
         out.println("Read " + tree.snapshot() + " and " + Phrases.pluralize(tree.transactionCount(), "transaction")
                 + ", up to zxid 0x" + Long.toHexString(tree.lastZxid()) + ".");
         out.println("Imported " + Phrases.pluralize(tree.nodeCount(), "node") + " and dropped "
                 + Phrases.pluralize(tree.droppedEphemerals(), "ephemeral node") + ".");
-        out.println("Start the new cluster with: pbft up --dir " + directory.path());
+        out.println(directory.describeFirstStart(cluster));
         out.flush();
         return Exit.OK;
     }
 
-    private ImportedTree readTree() {
+    private ImportedTree readTree(Consumer<String> risk) {
         try {
             return snapshotOnly
                     ? ZookeeperData.readSnapshot(source, this::note)
-                    : ZookeeperData.recover(source, logDir, this::note);
+                    : ZookeeperData.recover(source, logDir, this::note, risk);
         } catch (ImportException e) {
             throw CliException.failed("Cannot import ZooKeeper's data. " + e.getMessage());
         } catch (IOException e) {
@@ -119,10 +125,12 @@ public final class ImportZookeeperCommand implements Callable<Integer> {
         spec.commandLine().getErr().flush();
     }
 
-    private static void writeInitialState(ImportedTree tree, ClusterDirectory directory, ClusterConfig cluster) {
+    private static ClusterConfig writeInitialState(
+            ImportedTree tree, ClusterDirectory directory, ClusterConfig cluster) {
         try (ClusterRestorer replicas = new ClusterRestorer(directory.path(), cluster)) {
             tree.writeTo((key, value) -> replicas.addEntry(new StateEntry(false, key, value)));
             var unused = replicas.finish(0);
+            return replicas.cluster();
         } catch (IOException e) {
             throw CliException.usage(
                     "Cannot write to " + directory.path() + ": " + Phrases.describeFileError(e)

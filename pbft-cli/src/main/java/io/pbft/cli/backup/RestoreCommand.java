@@ -9,14 +9,12 @@ import io.pbft.cli.cluster.InitCommand;
 import io.pbft.cli.cluster.LayoutOptions;
 import io.pbft.cli.support.InputFile;
 import io.pbft.cli.support.RiskOptions;
-import io.pbft.crypto.Bytes;
 import io.pbft.crypto.NativeProvider;
 import io.pbft.gateway.KeyInheritance;
 import io.pbft.protocol.ClusterConfig;
-import io.pbft.protocol.membership.ClusterIds;
+import io.pbft.protocol.membership.EraConfig;
 import io.pbft.protocol.membership.RecoveredBatches;
-import io.pbft.replica.core.admin.ReconfigurationState;
-import io.pbft.replica.core.replicated.StoredSettings;
+import io.pbft.replica.core.admin.OldCluster;
 import io.pbft.replica.server.disk.BackupFile;
 import io.pbft.replica.server.files.DurableFile;
 import io.pbft.replica.service.Services;
@@ -52,8 +50,9 @@ import picocli.CommandLine.Spec;
         description = {
             "Create a new cluster from a backup.",
             "All replicas, clients and administrators get new keys, so the old cluster's keys do not"
-                    + " work. All application data is restored, clients keep their IDs, permissions and revocations,"
-                    + " and the agreed time continues from the backup.",
+                    + " work. All application data is restored, and clients keep their IDs, permissions, quotas and"
+                    + " revocations. The new cluster has the old one's parameters, ledger setting, number of replicas"
+                    + " and required signatures, unless you override them.",
             "A charter is dropped. To keep it, found a successor with 'pbft genesis build --backup'."
         },
         footer = {
@@ -62,10 +61,12 @@ import picocli.CommandLine.Spec;
             "      pbft restore --dir NEW --config OLD/cluster.json -",
             "  pbft restore --dir NEW --config OLD/cluster.json \\",
             "      0.backup --other-backup 1.backup --other-backup 2.backup \\",
-            "      --replica a.example:7000 --replica b.example:7000 \\",
-            "      --replica c.example:7000 --replica d.example:7000",
+            "      --replica a.example:7000 --public-key KEY_A \\",
+            "      --replica b.example:7000 --public-key KEY_B \\",
+            "      --replica c.example:7000 --public-key KEY_C \\",
+            "      --replica d.example:7000 --public-key KEY_D",
             "",
-            "For several machines, copy NEW/cluster.json and move NEW/replica-I to the machine of replica I."
+            LayoutOptions.SEVERAL_MACHINES_HELP
         })
 public final class RestoreCommand implements Callable<Integer> {
     @Spec
@@ -75,7 +76,7 @@ public final class RestoreCommand implements Callable<Integer> {
     private ClusterDirOption dir;
 
     @Mixin
-    private LayoutOptions layoutOptions;
+    private RestoredLayout layout;
 
     @Mixin
     private JournalOptions journal;
@@ -103,11 +104,12 @@ public final class RestoreCommand implements Callable<Integer> {
     @Parameters(index = "0", paramLabel = "FILE", description = "The backup: a file, a pipe, or - for standard input.")
     private Path file;
 
-    /** The header is not signed, so only the state proves an adopted charter. A founding one follows from the ID. */
-    private boolean hasCharter;
+    /** A verified backup, and the cluster that its state describes. */
+    private record Loaded(BackupCheck.VerifiedBackup backup, OldCluster old) {}
 
-    /** The restored backup and the sequence number at which the new cluster starts, and etcd's revision if it advanced. */
-    private record RestoreResult(BackupCheck.VerifiedBackup backup, long startSeq, OptionalLong etcdRevision) {}
+    /** The new cluster, its backup and its first sequence number, and etcd's revision if it advanced. */
+    private record RestoreResult(
+            ClusterConfig cluster, BackupCheck.VerifiedBackup backup, long startSeq, OptionalLong etcdRevision) {}
 
     @Override
     public Integer call() {
@@ -119,36 +121,30 @@ public final class RestoreCommand implements Callable<Integer> {
             Optional<KnownEras> known = trust.forBackup();
             ClusterDirectory clusterDir = dir.clusterDirectory();
             clusterDir.requireNoCluster();
-            ClusterDirectory.Layout planned = layoutOptions.layout();
+            layout.check();
             // The state is built outside the cluster, so that nothing is created before the whole backup has been
             // verified.
             try (WorkDirectory work = createWorkDirectory(clusterDir.path());
                     PhaseReporter phases = new PhaseReporter(spec.commandLine().getErr())) {
-                BackupCheck.VerifiedBackup backup = load(new DataInputStream(in), known, work.path(), phases);
-                ClusterConfig source = backup.header().cluster();
-                confirmRisks(backup, planned);
+                Loaded loaded = load(new DataInputStream(in), known, work.path(), phases);
+                BackupCheck.VerifiedBackup backup = loaded.backup();
+                EraConfig old = loaded.old().lastConfig();
+                ClusterConfig trusted = known.map(KnownEras::trustedConfig)
+                        .orElse(backup.header().cluster());
+                RestoredLayout.Plan planned = layout.plan(loaded.old(), trusted, clients.oldCount(trusted));
+                confirmRisks(backup, old, planned.risks());
                 phases.start("copying the state to the replicas");
                 RestoreResult[] restored = new RestoreResult[1];
-                ClusterConfig cluster = clusterDir.create(
-                        clients.addTo(planned, source).withServices(ClusterIds.initialServices(source.clusterId())),
-                        created -> restored[0] = restore(backup, work.path(), clusterDir, created));
+                ClusterConfig cluster = clusterDir.create(planned.layout(), created -> {
+                    restored[0] = restore(backup, work.path(), clusterDir, created);
+                    return restored[0].cluster();
+                });
                 phases.pause();
-                print(clusterDir, cluster, restored[0]);
-                if (hasCharter) {
+                print(clusterDir, restored[0]);
+                if (old.charter().exists()) {
                     DurableFile.createMarker(clusterDir.droppedCharterMarker());
                 }
-                if (source.parameters().hasLedger()) {
-                    spec.commandLine()
-                            .getErr()
-                            .println("pbft: the old cluster's ledger is not continued, because the new cluster"
-                                    + " has its own ID and keys. Keep a copy of that ledger and its genesis. "
-                                    + (cluster.parameters().hasLedger()
-                                            ? "The new ledger starts empty. Replaying it needs a "
-                                                    + "backup of the new cluster."
-                                            : "The new cluster has no ledger. To start one, run: pbft"
-                                                    + " params set --dir "
-                                                    + clusterDir.path() + " ledger=1"));
-                }
+                printNotes(old, cluster);
             }
         } catch (BackupFile.InvalidBackupException e) {
             throw CliException.failed("this backup cannot be used: " + e.getMessage());
@@ -159,49 +155,58 @@ public final class RestoreCommand implements Callable<Integer> {
     }
 
     /** Verifies the backup, and builds its state without the cancelled timers in {@code work}. */
-    private BackupCheck.VerifiedBackup load(
-            DataInputStream in, Optional<KnownEras> known, Path work, PhaseReporter phases) throws IOException {
+    private Loaded load(DataInputStream in, Optional<KnownEras> known, Path work, PhaseReporter phases)
+            throws IOException {
         NativeProvider.register();
         JournalPlan plan = JournalPlan.verify(BackupFile.readHeader(in), known, journal);
         JournalReplay replay =
                 new JournalReplay(plan, journal, spec.commandLine().getErr());
         BackupFile.EntrySummary totals = replay.load(in, work, phases);
         phases.start("checking the clients and their timers");
-        hasCharter = plan.header().cluster().charter().exists();
         try (TemporaryState state = new TemporaryState(work)) {
-            state.store().scanDurable(true, Bytes.EMPTY, (key, value) -> {
-                StateView.Entry entry = new StateView.Entry(key, value.get());
-                clients.inspect(key, entry.value());
-                hasCharter |= ReconfigurationState.storedPlans(List.of(entry), 1).stream()
-                        .anyMatch(adopted -> adopted.plan().charter().exists());
-                return true;
-            });
+            List<StateView.Entry> system = state.store().systemEntries();
+            system.forEach(entry -> clients.inspect(entry.key(), entry.value()));
+            // The header is not signed, so it counts only if the user has no configuration and trusts the backup's.
+            ClusterConfig first = known.map(
+                            eras -> eras.findConfig(0, List.of()).orElse(eras.trustedConfig()))
+                    .orElse(plan.header().cluster());
             timers.decide(state.store(), clients.revokedIds());
             timers.cancel(state);
-            List<StateView.Entry> settings = state.store().systemEntry(StoredSettings.KEY).stream()
-                    .map(value -> new StateView.Entry(StoredSettings.KEY, value))
-                    .toList();
             phases.pause();
-            return new BackupCheck.VerifiedBackup(plan, totals, settings, replay.warnings());
+            return new Loaded(
+                    new BackupCheck.VerifiedBackup(plan, totals, system, replay.warnings()),
+                    new OldCluster(first, system));
         }
     }
 
-    private void confirmRisks(BackupCheck.VerifiedBackup verified, ClusterDirectory.Layout planned) {
+    private void confirmRisks(BackupCheck.VerifiedBackup verified, EraConfig old, List<String> layoutRisks) {
         List<String> found = new ArrayList<>(verified.warnings());
         if (verified.journal().coverage().isUpToDate() && !verified.isUpToDate()) {
             found.add("The backup may be from a release before 0.7.0, which did not record whether its replica was"
                     + " stopped or behind, so it could lack acknowledged writes. If the old data directories exist,"
                     + " stop their replicas, back up each one with this release, and use --other-backup.");
         }
-        found.addAll(RiskOptions.wildcardRisks(planned.replicaAddresses()));
-        if (hasCharter) {
+        found.addAll(layoutRisks);
+        if (old.charter().exists()) {
             found.add("The cluster will be restored without its charter, so one administrator will control the data of"
                     + " all organizations. To keep the charter, found a successor with 'pbft genesis build --backup'.");
         }
         clients.ownerRisk().ifPresent(found::add);
         clients.grantRisk().ifPresent(found::add);
-        clients.quotaNote().ifPresent(risks::note);
         risks.confirm(found);
+    }
+
+    private void printNotes(EraConfig old, ClusterConfig cluster) {
+        if (old.parameters().hasLedger()) {
+            risks.note("The old cluster's ledger is not continued, because the new cluster has its own ID and keys."
+                    + " Keep a copy of that ledger and its genesis."
+                    + (cluster.parameters().hasLedger()
+                            ? " The new ledger starts empty. Replaying it needs a backup of the new cluster."
+                            : ""));
+        }
+        if (old.recovery().isEnabled()) {
+            risks.note("Proactive recovery needs new recovery keys, so it is disabled. Run 'pbft recover enable'.");
+        }
     }
 
     /** Uses the target's file system, so that the first replica receives the state without a copy. */
@@ -232,7 +237,8 @@ public final class RestoreCommand implements Callable<Integer> {
             for (ClusterConfig.ClientInfo client : cluster.clients()) {
                 KeyInheritance.markRestored(clusterDir.clientDirectory(client.id()), now);
             }
-            return new RestoreResult(backup, replicas.finish(backup.journal().lastSeq()), etcdRevision);
+            long startSeq = replicas.finish(backup.journal().lastSeq());
+            return new RestoreResult(replicas.cluster(), backup, startSeq, etcdRevision);
         } catch (IOException e) {
             throw CliException.usage(
                     "cannot write to " + clusterDir.path() + ": " + Phrases.describeFileError(e)
@@ -242,7 +248,8 @@ public final class RestoreCommand implements Callable<Integer> {
         }
     }
 
-    private void print(ClusterDirectory clusterDir, ClusterConfig cluster, RestoreResult restored) {
+    private void print(ClusterDirectory clusterDir, RestoreResult restored) {
+        ClusterConfig cluster = restored.cluster();
         PrintWriter out = spec.commandLine().getOut();
         RecoveredBatches batches = restored.backup().journal().summarize(List.of());
         if (json) {
@@ -257,7 +264,7 @@ public final class RestoreCommand implements Callable<Integer> {
             Json.print(out, document);
         } else {
             out.println("Restored the backup to a new cluster of " + InitCommand.describeQuorum(cluster.quorum())
-                    + " in " + clusterDir.path() + ". Start it with: pbft up --dir " + clusterDir.path());
+                    + " in " + clusterDir.path() + ". " + clusterDir.describeFirstStart(cluster));
             out.println("Give each directory client-J only to the earlier holder of ID J. A gateway must keep its old"
                     + " data directory and start once with --earlier-keys adopt.");
             if (!batches.executed().isEmpty()) {

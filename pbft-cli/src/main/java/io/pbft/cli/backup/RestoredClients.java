@@ -1,6 +1,5 @@
 package io.pbft.cli.backup;
 
-import io.pbft.cli.cluster.ClusterDirectory.Layout;
 import io.pbft.crypto.Bytes;
 import io.pbft.protocol.ClusterConfig;
 import io.pbft.protocol.NodeId;
@@ -16,9 +15,8 @@ import java.util.Set;
 import java.util.TreeMap;
 import java.util.TreeSet;
 import java.util.function.BiConsumer;
-import java.util.stream.Stream;
 
-/** Restores each client's ID, name, permissions and revocation with a new key, because services store data for these IDs. */
+/** Restores each client's ID, name, permissions, quota and revocation with a new key, because services store data for these IDs. */
 final class RestoredClients {
     /** The old clients, by the keys of their system entries. */
     private final Map<Bytes, Registration> registered = new TreeMap<>();
@@ -26,16 +24,13 @@ final class RestoredClients {
     /** The clients that were added under a grant. */
     private final Set<Integer> granted = new TreeSet<>();
 
-    private boolean hasQuotas;
-
-    private static boolean isQuota(Bytes key) {
-        return Stream.of(SystemEntry.QUOTA, SystemEntry.PENDING_QUOTA, SystemEntry.SHARED_QUOTA)
-                .anyMatch(entry -> entry.matches(key));
-    }
+    private final Map<Bytes, Bytes> quotas = new TreeMap<>();
 
     /** Receives each verified system entry of the backup, before the other methods are called. */
     void inspect(Bytes key, Bytes value) {
-        hasQuotas |= isQuota(key);
+        if (SystemEntry.QUOTA.matches(key) || SystemEntry.PENDING_QUOTA.matches(key)) {
+            quotas.put(key, value);
+        }
         if (SystemEntry.SHARED_QUOTA.matches(key)) {
             granted.add(Math.toIntExact(SystemEntry.SHARED_QUOTA.suffix(key).getLong(0)));
         }
@@ -48,7 +43,7 @@ final class RestoredClients {
     }
 
     /** IDs are consecutive. A cluster without administrators lists its clients only in its configuration. */
-    private int oldCount(ClusterConfig source) {
+    int oldCount(ClusterConfig source) {
         return registered.isEmpty() ? source.clients().size() : registered.size();
     }
 
@@ -81,19 +76,9 @@ final class RestoredClients {
                         + " clients and do not hand out their new keys.");
     }
 
-    Optional<String> quotaNote() {
-        return hasQuotas
-                ? Optional.of("A restore drops the clients' quotas. Set them again before you hand out the new keys.")
-                : Optional.empty();
-    }
-
-    Layout addTo(Layout planned, ClusterConfig source) {
-        int count = Math.max(planned.clientCount(), oldCount(source));
-        return new Layout(planned.replicaAddresses(), count, planned.services(), planned.ledger());
-    }
-
     /** Passes the system entries of the kept clients, with their keys in the new cluster, to {@code sink}. */
     void write(ClusterConfig cluster, BiConsumer<Bytes, Bytes> sink) {
+        quotas.forEach(sink);
         registered.forEach((key, old) -> {
             WireWriter value = new WireWriter();
             new Registration(

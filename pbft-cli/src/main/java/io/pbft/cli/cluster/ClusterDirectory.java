@@ -1,5 +1,6 @@
 package io.pbft.cli.cluster;
 
+import io.pbft.cli.support.RiskOptions;
 import io.pbft.client.ClientConfig;
 import io.pbft.crypto.Bytes;
 import io.pbft.crypto.Ed25519;
@@ -31,7 +32,11 @@ import java.security.SecureRandom;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
-import java.util.function.Consumer;
+import java.util.Map;
+import java.util.TreeMap;
+import java.util.function.Function;
+import java.util.function.UnaryOperator;
+import java.util.stream.IntStream;
 import java.util.stream.Stream;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -44,27 +49,70 @@ public record ClusterDirectory(Path path) {
     private static final Logger LOG = LoggerFactory.getLogger(ClusterDirectory.class);
     private static final int PORT_MAX = 65_535;
 
-    /** The replica addresses, client count and services of a new cluster, and whether it has a ledger. */
+    /**
+     * The administrators of a new cluster.
+     *
+     * @param keys {@code count} keys that were generated on other machines, or none to generate them here
+     */
+    public record AdminLayout(int needed, int count, List<PublicKey> keys) {}
+
+    /**
+     * The nodes and settings of a new cluster.
+     *
+     * @param replicaKeys one key per replica that was generated on its machine, or none to generate them here
+     */
     public record Layout(
-            List<InetSocketAddress> replicaAddresses, int clientCount, InitialServices services, boolean ledger) {
+            List<InetSocketAddress> replicaAddresses,
+            List<PublicKey> replicaKeys,
+            int clientCount,
+            AdminLayout admins,
+            InitialServices services,
+            ProtocolParameters parameters) {
         public Layout {
             replicaAddresses = List.copyOf(replicaAddresses);
         }
 
         public Layout(List<InetSocketAddress> replicaAddresses, int clientCount) {
-            this(replicaAddresses, clientCount, InitialServices.ALL, false);
+            this(
+                    replicaAddresses,
+                    List.of(),
+                    clientCount,
+                    new AdminLayout(1, 1, List.of()),
+                    InitialServices.ALL,
+                    ProtocolParameters.NEW_CLUSTER);
         }
 
         public Layout withServices(InitialServices chosen) {
-            return new Layout(replicaAddresses, clientCount, chosen, ledger);
+            return new Layout(replicaAddresses, replicaKeys, clientCount, admins, chosen, parameters);
         }
 
-        Layout withAddresses(List<InetSocketAddress> addresses) {
-            return new Layout(addresses, clientCount, services, ledger);
+        Layout withReplicas(List<InetSocketAddress> addresses, List<PublicKey> keys) {
+            return new Layout(addresses, keys, clientCount, admins, services, parameters);
         }
 
         public Layout withLedger(boolean enabled) {
-            return new Layout(replicaAddresses, clientCount, services, enabled);
+            ProtocolParameters chosen =
+                    parameters.toBuilder().ledger(enabled ? 1 : 0).build();
+            return new Layout(replicaAddresses, replicaKeys, clientCount, admins, services, chosen);
+        }
+
+        /** Describes the risks of this layout. A machine that runs the whole cluster has all of its keys anyway. */
+        public List<String> risks() {
+            List<String> found = new ArrayList<>();
+            Stream<String> hosts = replicaAddresses.stream().map(InetSocketAddress::getHostString);
+            boolean runsHere = replicaKeys.isEmpty() && hosts.distinct().count() == 1;
+            if (!runsHere && replicaKeys.isEmpty()) {
+                found.add("This machine will have the keys of all replicas, so an intruder here would control the"
+                        + " cluster. Run 'pbft key generate' on each replica's machine, and pass the results with"
+                        + " --public-key.");
+            }
+            if (!runsHere && admins.needed() > 1 && admins.keys().isEmpty()) {
+                found.add("A change needs " + admins.needed() + " signatures, but this machine will have the keys of"
+                        + " all administrators. Have each of them run 'pbft key generate', and pass the results with"
+                        + " --admin-key.");
+            }
+            found.addAll(RiskOptions.wildcardRisks(replicaAddresses));
+            return found;
         }
 
         /** Places all replicas on one host. */
@@ -234,59 +282,36 @@ public record ClusterDirectory(Path path) {
      * @throws CliException if a cluster already exists or the directory is not writable
      */
     public ClusterConfig create(Layout plan) {
-        return create(plan, config -> {});
+        return create(plan, UnaryOperator.identity());
     }
 
     /**
      * Creates a cluster with additional initial content.
      *
-     * @param prepare runs before {@code cluster.json} is written, and therefore before any replica can start
+     * @param prepare returns the final configuration. It runs before the packs and {@code cluster.json} are written, and
+     *     therefore before any replica can start
      */
-    public ClusterConfig create(Layout plan, Consumer<ClusterConfig> prepare) {
-        return create(plan, List.of(), prepare);
-    }
-
-    /**
-     * Creates a cluster, optionally with replica keys that were generated on other machines.
-     *
-     * @param replicaKeys one public key per replica; if empty, the replicas' keys and directories are created here
-     */
-    ClusterConfig create(Layout plan, List<PublicKey> replicaKeys, Consumer<ClusterConfig> prepare) {
+    public ClusterConfig create(Layout plan, UnaryOperator<ClusterConfig> prepare) {
         requireDirectory();
         try {
             DurableFiles.createDirectories(path);
             requireUnused();
-            SecureRandom random = new SecureRandom();
-            List<ReplicaInfo> replicas = new ArrayList<>();
-            for (int i = 0; i < plan.replicaAddresses().size(); i++) {
-                InetSocketAddress address = plan.replicaAddresses().get(i);
-                PublicKey key =
-                        replicaKeys.isEmpty() ? createKeyDirectory(replicaDirectory(i), random) : replicaKeys.get(i);
-                replicas.add(new ReplicaInfo(i, address.getHostString(), address.getPort(), key));
+            // An invalid configuration must leave no keys behind, which would block the next attempt.
+            Map<Path, Bytes> privateKeys = new TreeMap<>();
+            ClusterConfig planned = configure(plan, privateKeys);
+            for (Map.Entry<Path, Bytes> key : privateKeys.entrySet()) {
+                writeKeyDirectory(key.getKey(), key.getValue());
             }
-            List<ClientInfo> clients = new ArrayList<>();
-            for (int i = 0; i < plan.clientCount(); i++) {
-                clients.add(new ClientInfo(i, createKeyDirectory(clientDirectory(i), random)));
-            }
-            Administrators administrators =
-                    new Administrators(1, List.of(createKeyDirectory(adminDirectory(0), random)));
-            ClusterConfig config = new ClusterConfig(
-                    ClusterIds.create(random, plan.services()),
-                    replicas,
-                    clients,
-                    ProtocolParameters.NEW_CLUSTER.toBuilder()
-                            .ledger(plan.ledger() ? 1 : 0)
-                            .build(),
-                    administrators);
-            for (ReplicaInfo replica : replicas) {
-                if (replicaKeys.isEmpty()) {
+            if (plan.replicaKeys().isEmpty()) {
+                for (ReplicaInfo replica : planned.replicas()) {
                     ReplicaFolder.of(path, replica.id()).markNew();
-                    ReplicaFolder.of(path, replica.id()).keepFirstCluster(config);
-                } else {
-                    PublicPack.write(publicPackFile(replica.id()), config, replica);
+                    ReplicaFolder.of(path, replica.id()).keepFirstCluster(planned);
                 }
             }
-            prepare.accept(config);
+            ClusterConfig config = prepare.apply(planned);
+            if (!plan.replicaKeys().isEmpty()) {
+                config.replicas().forEach(replica -> PublicPack.write(publicPackFile(replica.id()), config, replica));
+            }
             DurableFiles.create(configFile(), config.toJson().getBytes(StandardCharsets.UTF_8));
             return config;
         } catch (FileAlreadyExistsException e) {
@@ -300,6 +325,55 @@ public record ClusterDirectory(Path path) {
                             + ". Check the directory's permissions and free space",
                     e);
         }
+    }
+
+    /** Generates the keys that the layout lacks, and adds them to {@code privateKeys} by their directories. */
+    private ClusterConfig configure(Layout plan, Map<Path, Bytes> privateKeys) {
+        SecureRandom random = new SecureRandom();
+        Function<Path, PublicKey> generate = directory -> new Ed25519()
+                .signer(privateKeys.computeIfAbsent(directory, _ -> Ed25519.newPrivateKey(random)))
+                .publicKey();
+        List<ReplicaInfo> replicas = new ArrayList<>();
+        for (InetSocketAddress address : plan.replicaAddresses()) {
+            int id = replicas.size();
+            PublicKey key = plan.replicaKeys().isEmpty()
+                    ? generate.apply(replicaDirectory(id))
+                    : plan.replicaKeys().get(id);
+            replicas.add(new ReplicaInfo(id, address.getHostString(), address.getPort(), key));
+        }
+        List<ClientInfo> clients = IntStream.range(0, plan.clientCount())
+                .mapToObj(id -> new ClientInfo(id, generate.apply(clientDirectory(id))))
+                .toList();
+        AdminLayout admins = plan.admins();
+        List<PublicKey> adminKeys = admins.keys().isEmpty()
+                ? IntStream.range(0, admins.count())
+                        .mapToObj(this::adminDirectory)
+                        .map(generate)
+                        .toList()
+                : admins.keys();
+        return new ClusterConfig(
+                ClusterIds.create(random, plan.services()),
+                replicas,
+                clients,
+                plan.parameters(),
+                new Administrators(admins.needed(), adminKeys));
+    }
+
+    /** Tells the operator how to start the cluster that {@link #create} has returned. */
+    public String describeFirstStart(ClusterConfig cluster) {
+        if (!Files.exists(replicaDirectory(0))) {
+            return "Copy each pack in " + publicPackFile(0).getParent() + " to its replica's machine"
+                    + (cluster.era().hasInitialState() ? ", together with " + InitialStateFile.name(cluster) : "")
+                    + ", and start the replica there with: pbft replica --dir D --pack replica-I.pack";
+        }
+        if (cluster.replicas().stream().map(ReplicaInfo::host).distinct().count() == 1) {
+            return "Start it with: pbft up --dir " + path;
+        }
+        // A pack has no state.
+        return Files.exists(ReplicaFolder.of(path, 0).state())
+                ? "Copy cluster.json and move replica-I to the machine of replica I."
+                : "Create each machine's pack with: pbft pack --dir " + path + " --id I, for I from 0 to "
+                        + (cluster.replicas().size() - 1);
     }
 
     /** Atomically replaces {@code cluster.json}. If the era advances, a copy of the previous file is retained. */
@@ -347,10 +421,14 @@ public record ClusterDirectory(Path path) {
 
     /** Creates a directory with a new private key, accessible only to its owner. */
     public static PublicKey createKeyDirectory(Path directory, SecureRandom random) throws IOException {
-        DurableFiles.createPrivateDirectory(directory);
         Bytes privateKey = Ed25519.newPrivateKey(random);
-        KeyFiles.writePrivate(directory.resolve("key.pem"), privateKey);
+        writeKeyDirectory(directory, privateKey);
         return new Ed25519().signer(privateKey).publicKey();
+    }
+
+    private static void writeKeyDirectory(Path directory, Bytes privateKey) throws IOException {
+        DurableFiles.createPrivateDirectory(directory);
+        KeyFiles.writePrivate(directory.resolve("key.pem"), privateKey);
     }
 
     private void requireDirectory() {

@@ -31,13 +31,14 @@ final class DeploymentFiles {
         List<InetSocketAddress> addresses = IntStream.range(0, replicas)
                 .mapToObj(id -> InetSocketAddress.createUnresolved(deployment.host(id), Deployment.PORT))
                 .toList();
-        return clusterDir.create(plan.withAddresses(addresses), cluster -> {
+        return clusterDir.create(plan.withReplicas(addresses, List.of()), cluster -> {
             try {
                 write(directory, deployment.renderFiles(content(clusterDir, cluster)));
                 for (int id = 0; id < replicas; id++) {
                     // The new data directory would allow a second first start with the same key.
                     Directories.delete(clusterDir.replicaDirectory(id));
                 }
+                return cluster;
             } catch (IOException e) {
                 throw CliException.usage(
                         "cannot write " + directory + ": " + Phrases.describeFileError(e)

@@ -5,19 +5,15 @@ import io.pbft.cli.container.ContainerOptions;
 import io.pbft.cli.container.Deployment;
 import io.pbft.cli.support.RiskOptions;
 import io.pbft.crypto.ProcessPassphrase;
-import io.pbft.crypto.PublicKey;
 import io.pbft.protocol.ClusterConfig;
 import io.pbft.protocol.Quorum;
-import io.pbft.support.CliException;
 import io.pbft.support.Exit;
 import io.pbft.support.text.Json;
 import io.pbft.support.text.Phrases;
-import java.net.InetSocketAddress;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.Callable;
-import java.util.stream.Stream;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Model.CommandSpec;
@@ -43,7 +39,7 @@ import picocli.CommandLine.Spec;
             "",
             "By default, replicas listen on --host, on consecutive ports from --base-port. Use"
                     + " --replica to set each address.",
-            "For several machines, run 'pbft key generate' on each and pass the results with --public-key."
+            LayoutOptions.SEVERAL_MACHINES_HELP
         })
 public final class InitCommand implements Callable<Integer> {
     @Spec
@@ -54,14 +50,6 @@ public final class InitCommand implements Callable<Integer> {
 
     @Mixin
     private LayoutOptions layoutOptions;
-
-    @Option(
-            names = "--public-key",
-            paramLabel = "KEY",
-            converter = PublicKeyConverter.class,
-            description = "The public key that 'pbft key generate' printed on a replica's machine, or a PEM file with"
-                    + " it. Repeat it for each replica, in order. By default, the private keys are generated in D.")
-    private List<PublicKey> replicaKeys = List.of();
 
     @Option(
             names = "--services",
@@ -89,8 +77,7 @@ public final class InitCommand implements Callable<Integer> {
         ClusterDirectory.Layout planned = layoutOptions.layout().withServices(ServiceNames.initial(services));
         Optional<Deployment> deployment = containers.deployment();
         int replicas = planned.replicaAddresses().size();
-        requireOneKeyPerReplica(replicas);
-        List<String> found = new ArrayList<>(risksOf(planned));
+        List<String> found = new ArrayList<>(planned.risks());
         if (deployment.isPresent() && ProcessPassphrase.get().isPresent()) {
             found.add("The keys will be encrypted, but the generated containers have no passphrase."
                     + " They cannot start until you mount it in each of them and set PBFT_PASSPHRASE_FILE.");
@@ -98,7 +85,7 @@ public final class InitCommand implements Callable<Integer> {
         risks.confirm(found);
         ClusterConfig config = deployment
                 .map(target -> DeploymentFiles.create(directory, target, planned))
-                .orElseGet(() -> directory.create(planned, replicaKeys, created -> {}));
+                .orElseGet(() -> directory.create(planned));
         Quorum quorum = config.quorum();
         if (json) {
             ObjectNode document = Json.object();
@@ -112,48 +99,12 @@ public final class InitCommand implements Callable<Integer> {
             String next = deployment
                     .map(target -> ". Start it with:\n\n"
                             + target.firstStartCommands(directory.path().resolve(target.directoryName()), replicas))
-                    .orElseGet(() -> describeNextStep(config, directory));
+                    .orElseGet(() -> ". " + directory.describeFirstStart(config));
             spec.commandLine()
                     .getOut()
                     .println("Created a cluster of " + describeQuorum(quorum) + " in " + directory.path() + next);
         }
         return Exit.OK;
-    }
-
-    private List<String> risksOf(ClusterDirectory.Layout planned) {
-        List<String> found = new ArrayList<>();
-        Stream<String> hosts = planned.replicaAddresses().stream().map(InetSocketAddress::getHostString);
-        if (replicaKeys.isEmpty() && hosts.distinct().count() > 1) {
-            found.add("This machine will have the keys of all replicas, so an intruder here would control the cluster."
-                    + " Run 'pbft key generate' on each replica's machine, and pass the results with --public-key.");
-        }
-        found.addAll(RiskOptions.wildcardRisks(planned.replicaAddresses()));
-        return found;
-    }
-
-    private void requireOneKeyPerReplica(int replicas) {
-        long distinct = replicaKeys.stream().distinct().count();
-        if (!replicaKeys.isEmpty() && (replicaKeys.size() != replicas || distinct != replicas)) {
-            throw CliException.usage("--public-key: expected one key for each of the " + replicas + " replicas, found "
-                    + replicaKeys.size() + (distinct < replicaKeys.size() ? " with duplicates" : "")
-                    + "; run 'pbft key generate' once per replica");
-        }
-    }
-
-    private String describeNextStep(ClusterConfig config, ClusterDirectory directory) {
-        if (!replicaKeys.isEmpty()) {
-            return ". Copy each file in " + directory.publicPackFile(0).getParent()
-                    + " to its replica's machine, and start"
-                    + " the replica there with: pbft replica --dir D --pack replica-I.pack";
-        }
-        long hosts = config.replicas().stream()
-                .map(ClusterConfig.ReplicaInfo::host)
-                .distinct()
-                .count();
-        return hosts == 1
-                ? ". Start it with: pbft up --dir " + directory.path()
-                : ". Create each machine's pack with: pbft pack --dir " + directory.path() + " --id I, for I from 0 to "
-                        + (config.replicas().size() - 1);
     }
 
     /** Returns a phrase such as "4 replicas, of which 1 may be faulty,". */

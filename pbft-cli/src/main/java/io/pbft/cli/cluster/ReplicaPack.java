@@ -117,6 +117,9 @@ public final class ReplicaPack {
                 if (Files.exists(ReplicaFolder.of(directory.path(), id).key())) {
                     requireCreatable(file, directory.replicaDirectory(id));
                 }
+                if (!pack.has("joins")) {
+                    InitialStateFile.install(file, cluster, ReplicaFolder.of(directory.path(), id));
+                }
                 writeReplicaFiles(file, directory, cluster, id, pack, ReplicaFolder::markNew, first);
                 return id;
             }
@@ -262,10 +265,10 @@ public final class ReplicaPack {
             ClusterConfig first)
             throws IOException {
         DurableFiles.createDirectories(directory.path());
-        DurableFiles.createPrivateDirectory(directory.replicaDirectory(id));
         if (PublicPack.isPublicPack(pack)) {
             PublicPack.installKey(pack, directory.path(), directory.replicaDirectory(id));
         } else {
+            DurableFiles.createPrivateDirectory(directory.replicaDirectory(id));
             KeyFiles.writePrivate(ReplicaFolder.of(directory.path(), id).key(), privateKey(file, pack));
         }
         if (pack.has("joins")) {

@@ -4,6 +4,7 @@ import io.pbft.cli.backup.JournalOptions;
 import io.pbft.cli.backup.SuccessorState;
 import io.pbft.cli.cluster.ClusterDirOption;
 import io.pbft.cli.cluster.ClusterDirectory;
+import io.pbft.cli.cluster.ParameterOptions;
 import io.pbft.cli.cluster.ServiceNames;
 import io.pbft.cli.cluster.UnassignedKeyStore;
 import io.pbft.cli.support.CommandGroup;
@@ -21,7 +22,6 @@ import io.pbft.protocol.governance.Descriptor;
 import io.pbft.protocol.governance.Genesis;
 import io.pbft.protocol.governance.Organization;
 import io.pbft.protocol.membership.Change.Approval;
-import io.pbft.protocol.membership.ParameterValues;
 import io.pbft.support.CliException;
 import io.pbft.support.Exit;
 import io.pbft.support.jar.ServiceFiles;
@@ -32,9 +32,7 @@ import java.io.PrintWriter;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
-import java.util.Map;
 import java.util.Optional;
-import java.util.TreeMap;
 import java.util.concurrent.Callable;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
@@ -71,8 +69,8 @@ public final class GenesisCommand extends CommandGroup {
         @Option(names = "--threshold", required = true, paramLabel = "N", description = OrgCommand.THRESHOLD_HELP)
         private int threshold;
 
-        @Option(names = "--parameter", paramLabel = "NAME=VALUE", description = "Set a protocol parameter. Repeatable.")
-        private Map<String, Integer> parameters = new TreeMap<>();
+        @Mixin
+        private ParameterOptions parameters;
 
         /** Not a list of paths, which would default to {@code PBFT_SERVICE}. */
         @Option(
@@ -101,20 +99,6 @@ public final class GenesisCommand extends CommandGroup {
         @Mixin
         private RiskOptions risks;
 
-        private ProtocolParameters parameters(ProtocolParameters defaults) {
-            int[] values = ParameterValues.toArray(defaults);
-            // A successor numbers its replicas again.
-            values[ParameterValues.names().indexOf("preferredPrimary")] = ProtocolParameters.NO_PREFERRED_PRIMARY;
-            parameters.forEach((name, value) -> {
-                if (!ParameterValues.names().contains(name)) {
-                    throw CliException.usage(
-                            "--parameter: expected one of " + ParameterValues.names() + ", found " + name);
-                }
-                values[ParameterValues.names().indexOf(name)] = value;
-            });
-            return ParameterValues.fromArray(values);
-        }
-
         @Override
         public Integer call() {
             if (successor.isPresent() && !jars.isEmpty()) {
@@ -138,7 +122,7 @@ public final class GenesisCommand extends CommandGroup {
                         threshold,
                         successor.isPresent()
                                 ? ProtocolParameters.NEW_CLUSTER
-                                : parameters(ProtocolParameters.NEW_CLUSTER),
+                                : parameters.applyTo(ProtocolParameters.NEW_CLUSTER),
                         jars.stream()
                                 .map(jar ->
                                         ServiceFiles.readPinned(Path.of(jar)).version())
@@ -148,7 +132,7 @@ public final class GenesisCommand extends CommandGroup {
                     SuccessorState state = successor.derive(genesis);
                     ProtocolParameters inherited =
                             state.inheritance().lastConfig().parameters();
-                    genesis = Genesis.succeed(genesis, parameters(inherited), state.predecessor());
+                    genesis = Genesis.succeed(genesis, parameters.applyTo(inherited), state.predecessor());
                     review = successor.review(genesis, state);
                 } else {
                     review = Signable.describe(

@@ -53,7 +53,7 @@ record LocalFounding(LocalConsortium consortium, CommandRunner commands) {
                 "--accept-risks",
                 "--threshold=" + (names.size() / 2 + 1),
                 "--services=" + layout.services().toOption(),
-                "--parameter=ledger=" + (layout.ledger() ? 1 : 0)));
+                "--parameter=ledger=" + layout.parameters().ledger()));
         for (Path jar : jars) {
             // The digest in the name keeps a later build with the same file name from replacing this jar.
             JarVersion version = ServiceFiles.readPinned(jar).version();

@@ -291,7 +291,10 @@ public final class UpCommand implements Callable<Integer> {
         ClusterConfig created = directory.create(
                 layout.withLedger(ledger)
                         .withServices(new InitialServices(Set.of(BuiltInService.GUEST), services.hasUnpinnedJar())),
-                config -> markFirstStart(directory));
+                config -> {
+                    markFirstStart(directory);
+                    return config;
+                });
         printMessage(
                 "created a cluster of " + InitCommand.describeQuorum(created.quorum()) + " in " + directory.path());
         return created;

@@ -59,6 +59,7 @@ class RestoreRisksTest {
         try (Replicas lost = new Replicas()) {
             start(lost, old);
             run("client", "add", "--dir", old, "--name", "shop", "--prefix", "shop/");
+            run("client", "quota", "--dir", old, 1, "1KiB");
             run("client", "add", "--dir", old, "--name", "former");
             run("client", "revoke", "--dir", old, 2);
             run("put", "--dir", old, "account", "balance-100");
@@ -161,6 +162,9 @@ class RestoreRisksTest {
 
         assertThat(run("get", "--dir", restored, "late")).isEqualTo("acknowledged");
         run("put", "--dir", restored, "--client", 1, "shop/a", "1");
+        assertThat(CommandRun.of("put", "--dir", restored, "--client", 1, "shop/b", "x".repeat(2_000))
+                        .err())
+                .contains("quota");
         assertThat(CommandRun.of("get", "--dir", restored, "--client", 1, "late")
                         .exit())
                 .isEqualTo(2);
@@ -168,18 +172,6 @@ class RestoreRisksTest {
                 .anyMatch(line -> line.contains("former") && line.contains("revoked"));
         run("client", "add", "--dir", restored);
         run("put", "--dir", restored, "--client", 3, "new", "1");
-
-        run("client", "quota", "--dir", restored, 1, "1MiB");
-        run("backup", "--dir", restored, old.resolve("limited"));
-        assertThat(CommandRun.of(
-                                "restore",
-                                "--config",
-                                restored.resolve("cluster.json"),
-                                "--dir",
-                                old.resolve("again"),
-                                old.resolve("limited"))
-                        .err())
-                .contains("drops the clients' quotas");
     }
 
     @Test

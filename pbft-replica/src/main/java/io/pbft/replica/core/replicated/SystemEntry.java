@@ -70,7 +70,7 @@ public enum SystemEntry {
     public enum Successor {
         /** The entry belongs to the old cluster. */
         DROPPED,
-        /** A successor copies the entry. A restore drops it, because the restored cluster has different clients. */
+        /** A successor copies the entry. A restore keeps only the quotas, together with their clients. */
         COPIED,
         /** A successor copies the entry, and so does the new cluster that {@code pbft restore} creates from a backup. */
         COPIED_ALSO_BY_RESTORE,

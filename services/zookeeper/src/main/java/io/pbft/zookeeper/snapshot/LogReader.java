@@ -23,6 +23,7 @@ final class LogReader implements Closeable {
     private final DataInputStream in;
     private int recordCount;
     private boolean torn;
+    private boolean padded;
 
     LogReader(Path file) throws IOException {
         this.file = file;
@@ -54,6 +55,7 @@ final class LogReader implements Closeable {
                 throw corruptRecordException();
             }
             torn = length > 0;
+            padded = marker == 0;
             return null;
         }
         Adler32 checksum = new Adler32();
@@ -67,6 +69,11 @@ final class LogReader implements Closeable {
     /** Returns whether the log ended with a partly written record, as it does if the server crashed during a write. */
     boolean isTorn() {
         return torn;
+    }
+
+    /** Returns whether zeros follow the last record. Otherwise the file may be a truncated copy. */
+    boolean isPadded() {
+        return padded;
     }
 
     private boolean onlyZerosRemain() throws IOException {

@@ -5,6 +5,7 @@ import static io.pbft.zookeeper.snapshot.ImportException.hex;
 import io.pbft.zookeeper.jute.JuteReader;
 import java.io.IOException;
 import java.nio.file.Path;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.function.Consumer;
 
@@ -13,6 +14,11 @@ final class LogReplay {
     private final SourceTree tree;
     private final long snapshotZxid;
     private final Consumer<String> warnings;
+
+    /** The logs without padding, except those whose end is proven by the next zxid of the same epoch. */
+    private final List<String> truncationRisks = new ArrayList<>();
+
+    private int risksBeforeLastZxid;
     private long lastZxid;
     private long replayedCount;
 
@@ -39,12 +45,22 @@ final class LogReplay {
                 Transaction transaction = Transaction.decode(encoded);
                 if (transaction.zxid() > lastZxid) {
                     requireConsecutiveZxid(transaction.zxid(), file);
+                    if (transaction.zxid() == lastZxid + 1) {
+                        truncationRisks
+                                .subList(risksBeforeLastZxid, truncationRisks.size())
+                                .clear();
+                    }
+                    risksBeforeLastZxid = truncationRisks.size();
                     transaction.applyTo(tree);
                     lastZxid = transaction.zxid();
                     replayedCount++;
                 }
             }
-            if (log.isTorn()) {
+            if (!log.isPadded()) {
+                truncationRisks.add(file + " lacks the zeros with which ZooKeeper pads its logs, so it may be a"
+                        + " truncated copy, and the writes after zxid " + hex(lastZxid) + " may be lost. Copy it again,"
+                        + " or compare that zxid with the logs of the other ZooKeeper servers.");
+            } else if (log.isTorn()) {
                 warnings.accept(file + " ends with an incomplete transaction after " + hex(lastZxid)
                         + ", which was ignored. This is expected only if the server crashed.");
             }
@@ -61,6 +77,10 @@ final class LogReplay {
             throw new ImportException("The transactions between " + hex(lastZxid) + " and " + hex(zxid) + " in " + file
                     + " are missing. Copy all log files of the server and retry.");
         }
+    }
+
+    List<String> truncationRisks() {
+        return truncationRisks;
     }
 
     long lastZxid() {

@@ -20,8 +20,10 @@ public final class ZookeeperData {
      * @param source the server's {@code dataDir}, or one snapshot in it. If the newest snapshot of a directory is unusable, for
      *     example because the server stopped while writing it, an older snapshot is used
      * @param logDirectory the server's {@code dataLogDir}, if the logs are not stored with the snapshots
+     * @param risks receives a message for each log that may be truncated
      */
-    public static ImportedTree recover(Path source, Optional<Path> logDirectory, Consumer<String> warnings)
+    public static ImportedTree recover(
+            Path source, Optional<Path> logDirectory, Consumer<String> warnings, Consumer<String> risks)
             throws IOException, ImportException {
         List<DataFile> snapshots = Files.isDirectory(source) ? snapshotsIn(source) : List.of(parseSnapshotName(source));
         DataFile newest = snapshots.get(snapshots.size() - 1);
@@ -54,6 +56,7 @@ public final class ZookeeperData {
                         + ", but the snapshots reach " + hex(expected)
                         + ". Stop ZooKeeper, copy all of its files and retry.");
             }
+            replay.truncationRisks().forEach(risks);
             return new ImportedTree(tree, snapshot.path(), replay.replayedCount(), replay.lastZxid(), warnings);
         }
     }

@@ -54,9 +54,12 @@ import org.apache.zookeeper.data.ACL;
 import org.apache.zookeeper.data.Id;
 import org.apache.zookeeper.data.Stat;
 import org.apache.zookeeper.server.NIOServerCnxnFactory;
+import org.apache.zookeeper.server.Request;
 import org.apache.zookeeper.server.ServerCnxnFactory;
 import org.apache.zookeeper.server.ZooKeeperServer;
 import org.apache.zookeeper.server.persistence.FileTxnLog;
+import org.apache.zookeeper.txn.CreateSessionTxn;
+import org.apache.zookeeper.txn.TxnHeader;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.BeforeEach;
@@ -87,6 +90,7 @@ class ZookeeperImportTest {
 
     private Path files;
     private final List<String> warnings = new ArrayList<>();
+    private final List<String> risks = new ArrayList<>();
 
     /** Leaves snapshot.0, a second snapshot, and three logs, the last two of which follow the second snapshot. */
     @BeforeAll
@@ -198,7 +202,7 @@ class ZookeeperImportTest {
     }
 
     private ImportedTree recover() throws Exception {
-        return ZookeeperData.recover(temp.resolve("zk"), Optional.empty(), warnings::add);
+        return ZookeeperData.recover(temp.resolve("zk"), Optional.empty(), warnings::add, risks::add);
     }
 
     private static List<StateView.Entry> entries(ImportedTree tree) {
@@ -277,6 +281,7 @@ class ZookeeperImportTest {
         assertThat(tree.droppedEphemerals()).isOne();
         assertEqualsFinalSnapshot(tree);
         assertThat(warnings).isEmpty();
+        assertThat(risks).isEmpty();
 
         TreeMirror mirror = new TreeMirror(entries(tree));
         assertThat(mirror.node("/late/ttl").owner()).isEqualTo(0xffL << 56 | TTL_MILLIS);
@@ -308,8 +313,9 @@ class ZookeeperImportTest {
         try (OutputStream out = new GZIPOutputStream(Files.newOutputStream(compressed))) {
             Files.copy(files.resolve(midSnapshot), out);
         }
-        assertEqualsFinalSnapshot(ZookeeperData.recover(compressed, Optional.of(temp.resolve("zk")), warnings::add));
-        assertThatThrownBy(() -> ZookeeperData.recover(compressed, Optional.empty(), warnings::add))
+        assertEqualsFinalSnapshot(
+                ZookeeperData.recover(compressed, Optional.of(temp.resolve("zk")), warnings::add, risks::add));
+        assertThatThrownBy(() -> ZookeeperData.recover(compressed, Optional.empty(), warnings::add, risks::add))
                 .hasMessageContainingAll("no transaction logs", "--snapshot-only");
     }
 
@@ -334,6 +340,44 @@ class ZookeeperImportTest {
         Files.write(logs().get(2), log);
         assertThat(recover().lastZxid()).isEqualTo(lastZxid - 1);
         assertThat(warnings).singleElement().asString().contains("incomplete transaction");
+        assertThat(risks).isEmpty();
+    }
+
+    /** Returns the length of a log without its padding. */
+    private static int recordsEnd(byte[] log) {
+        return new String(log, ISO_8859_1).lastIndexOf('B') + 1;
+    }
+
+    @Test
+    void truncatedNewestLogIsARisk() throws Exception {
+        Path newest = logs().get(2);
+        byte[] log = Files.readAllBytes(newest);
+        for (int length : List.of(0, 16, indexOf(log, "last write"), recordsEnd(log))) {
+            Files.write(newest, Arrays.copyOf(log, length));
+            risks.clear();
+            recover();
+            assertThat(risks).singleElement().asString().contains(newest.toString(), "truncated");
+        }
+        assertThat(importCommand(temp.resolve("cluster"))).isOne();
+        assertThat(temp.resolve("cluster")).doesNotExist();
+    }
+
+    @Test
+    void olderLogWithoutPaddingIsARiskOnlyBeforeANewEpoch() throws Exception {
+        Path older = logs().get(1);
+        byte[] log = Files.readAllBytes(older);
+        Files.write(older, Arrays.copyOf(log, recordsEnd(log)));
+        assertEqualsFinalSnapshot(recover());
+        assertThat(risks).isEmpty();
+
+        Files.delete(logs().get(2));
+        try (FileTxnLog next = new FileTxnLog(files.toFile())) {
+            TxnHeader header = new TxnHeader(1, 1, 1L << 32 | 1, 0, ZooDefs.OpCode.createSession);
+            next.append(new Request(1, 1, header.getType(), header, new CreateSessionTxn(1), header.getZxid()));
+            next.commit();
+        }
+        recover();
+        assertThat(risks).singleElement().asString().contains(older.toString());
     }
 
     @Test
