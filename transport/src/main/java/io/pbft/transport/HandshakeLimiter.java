@@ -3,8 +3,9 @@ package io.pbft.transport;
 import com.google.errorprone.annotations.concurrent.GuardedBy;
 import java.net.InetAddress;
 import java.util.HashMap;
-import java.util.LinkedHashSet;
+import java.util.LinkedHashMap;
 import java.util.Map;
+import java.util.SequencedMap;
 import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
@@ -19,6 +20,9 @@ final class HandshakeLimiter {
     /** The maximum number of known addresses. The least recently authenticated address is evicted first. */
     static final int AUTHENTICATED_ADDRESSES_MAX = 16_384;
 
+    /** The number of failed handshakes that an address may cause after each authentication without holding their slots. */
+    static final int TOLERATED_FAILURES = 1_024;
+
     private final TransportConfig.AdmissionLimits admissionLimits;
     private final Object lock = new Object();
 
@@ -31,8 +35,9 @@ final class HandshakeLimiter {
     @GuardedBy("lock")
     private long rejectedCount;
 
+    /** The remaining {@link #TOLERATED_FAILURES} of each known address. */
     @GuardedBy("lock")
-    private final Set<InetAddress> authenticatedAddresses = new LinkedHashSet<>();
+    private final SequencedMap<InetAddress, Integer> authenticatedAddresses = new LinkedHashMap<>();
 
     private volatile Set<InetAddress> replicaAddresses = Set.of();
 
@@ -45,7 +50,7 @@ final class HandshakeLimiter {
     Incident acquire(InetAddress address) {
         synchronized (lock) {
             int present = slotsByAddress.getOrDefault(address, 0);
-            long slotsMax = (authenticatedAddresses.contains(address) ? 2L : 1L) * admissionLimits.handshakesMax();
+            long slotsMax = (authenticatedAddresses.containsKey(address) ? 2L : 1L) * admissionLimits.handshakesMax();
             if (slotsInUse >= slotsMax && !replicaAddresses.contains(address)) {
                 rejectedCount++;
                 return Incident.REFUSED_HANDSHAKES_FULL;
@@ -71,11 +76,22 @@ final class HandshakeLimiter {
     /** Records that a peer at {@code address} has authenticated. */
     void recordAuthenticated(InetAddress address) {
         synchronized (lock) {
-            authenticatedAddresses.remove(address);
-            authenticatedAddresses.add(address);
+            authenticatedAddresses.putLast(address, TOLERATED_FAILURES);
             if (authenticatedAddresses.size() > AUTHENTICATED_ADDRESSES_MAX) {
-                authenticatedAddresses.remove(authenticatedAddresses.iterator().next());
+                authenticatedAddresses.pollFirstEntry();
             }
+        }
+    }
+
+    /**
+     * Counts a failed handshake, and returns whether its slot may be released before the timeout. A client with an outdated
+     * {@code cluster.json} aborts its handshakes until it has found the current era, and authenticates during that search. A peer
+     * without a valid key cannot renew the allowance, and a peer with one can cause the same work with successful handshakes.
+     */
+    boolean tolerateFailure(InetAddress address) {
+        synchronized (lock) {
+            int remaining = authenticatedAddresses.getOrDefault(address, 0);
+            return remaining > 0 && authenticatedAddresses.replace(address, remaining, remaining - 1);
         }
     }
 

@@ -49,8 +49,9 @@ import org.jspecify.annotations.Nullable;
  *
  * <p><b>Authentication.</b> Every connection uses TLS 1.3 with mutual authentication and pinned keys ({@link Tls}). An
  * unauthenticated peer can only occupy one of a limited number of handshake slots. The slot stays occupied until the
- * handshake timeout even if the handshake fails earlier, which limits the rate of failed handshakes. Handshake
- * cryptography runs on a separate thread, so a flood delays only new connections.
+ * handshake timeout even if the handshake fails earlier, which limits the rate of failed handshakes. {@link
+ * HandshakeLimiter#tolerateFailure} has the exception. Handshake cryptography runs on a separate thread, so a flood delays
+ * only new connections.
  *
  * <p><b>Limits.</b> Frames are limited to {@link Limits#FRAME_BYTES_MAX}, or less if they come from a client. {@link
  * TransportConfig.QueueLimits} limits the send queues, and {@link TransportConfig.AdmissionLimits} limits connections and
@@ -488,10 +489,16 @@ public final class Transport implements AutoCloseable {
             }
             return mayDial;
         };
-        installPipeline(channel, engines, admitPeer, false, () -> {
+        Runnable leaveEarly = () -> {
             timeoutTask.cancel(false);
             leave.run();
+        };
+        channel.closeFuture().addListener(closed -> {
+            if (inside.get() && handshakeLimiter.tolerateFailure(address)) {
+                leaveEarly.run();
+            }
         });
+        installPipeline(channel, engines, admitPeer, false, leaveEarly);
     }
 
     // Dialling

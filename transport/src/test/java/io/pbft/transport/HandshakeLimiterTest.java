@@ -64,6 +64,19 @@ class HandshakeLimiterTest {
         assertThat(handshakes.acquire(address(2))).isEqualTo(Incident.REFUSED_HANDSHAKES_FULL);
     }
 
+    @Test
+    void onlyAnAuthenticationRenewsTheToleratedFailuresOfItsAddress() throws Exception {
+        for (int round = 0; round < 2; round++) {
+            assertThat(handshakes.tolerateFailure(address(1))).isFalse();
+            handshakes.recordAuthenticated(address(1));
+            handshakes.recordAuthenticated(address(1));
+            assertThat(handshakes.tolerateFailure(address(2))).isFalse();
+            for (int i = 0; i < HandshakeLimiter.TOLERATED_FAILURES; i++) {
+                assertThat(handshakes.tolerateFailure(address(1))).isTrue();
+            }
+        }
+    }
+
     private static InetAddress address(int host) throws UnknownHostException {
         return InetAddress.getByAddress(new byte[] {10, 0, (byte) (host >> 8), (byte) host});
     }

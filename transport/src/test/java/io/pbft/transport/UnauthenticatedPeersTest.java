@@ -237,6 +237,24 @@ class UnauthenticatedPeersTest {
         assertThat(replica0.stats().count(Incident.REFUSED_ADDRESS_FULL)).isEqualTo(attempts - shaken);
     }
 
+    /** A client with an outdated key for the replica aborts its handshakes until it has found the current era. */
+    @Test
+    void outdatedClientsDoNotLockOutTheirAddress() throws Exception {
+        int slots = 8;
+        Transport replica0 = net.start(
+                R0, at0, config -> config.withAdmission(new TransportConfig.AdmissionLimits(256, slots, 4, 100)));
+        RawPeer.accepted(address0(), C0).close();
+        SSLContext distrusting = SSLContext.getInstance("TLSv1.3");
+        distrusting.init(null, new javax.net.ssl.TrustManager[0], null);
+        for (int i = 0; i < 3 * slots; i++) {
+            try (RawPeer outdated = RawPeer.dial(address0(), distrusting)) {
+                assertThat(outdated.readToEnd()).isZero();
+            }
+        }
+        assertThat(replica0.stats().count(Incident.REFUSED_ADDRESS_FULL)).isZero();
+        RawPeer.accepted(address0(), C0).close();
+    }
+
     @Test
     void dialTimesOutIfTheServerNeverConfirms() throws Exception {
         // The server completes the handshake as replica 0, but never sends the first frame.
