@@ -23,6 +23,8 @@ import java.util.TreeSet;
 import java.util.function.Supplier;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 
 /** Checks that searching a full event log is metered, and that throttled subscribers still make progress. */
 class FollowQuotaTest {
@@ -120,37 +122,42 @@ class FollowQuotaTest {
     }
 
     /** No tick passes, so a replica that checked every request after each batch would exhaust the quota. */
-    @Test
-    void idleSubscriptionsCauseNoWorkPerBatchOrHeartbeat() {
+    @ParameterizedTest
+    @ValueSource(ints = {5, 140, 3_000})
+    void idleSubscriptionsCauseNoWorkPerBatchOrHeartbeat(int commonBytes) {
+        String common = "p".repeat(commonBytes);
         for (int id = 0; id < 1_000; id++) {
-            assertThat(follow(1, id, "idle/" + id + "/", BATCHES, Long.MAX_VALUE))
+            assertThat(follow(1, id, common + id + "/", BATCHES, Long.MAX_VALUE))
                     .isEmpty();
         }
         for (int i = 0; i < 100; i++) {
-            execute(List.of(event(i == 50 ? "idle/999/key" : "other")));
+            execute(List.of(event(common + (i == 50 ? "999/key" : "other"))));
             assertThat(answers()).hasSize(i == 50 ? 1 : 0);
         }
         long decoded = state.eventLog.decodedBytes();
         for (int id = 0; id < 999; id++) {
-            assertThat(follow(1, id, "idle/" + id + "/", BATCHES, BATCHES + 50)).hasSize(1);
-            assertThat(follow(1, id, "idle/" + id + "/", BATCHES + 50, Long.MAX_VALUE))
+            assertThat(follow(1, id, common + id + "/", BATCHES, BATCHES + 50)).hasSize(1);
+            assertThat(follow(1, id, common + id + "/", BATCHES + 50, Long.MAX_VALUE))
                     .isEmpty();
         }
         assertThat(state.eventLog.decodedBytes()).isEqualTo(decoded);
     }
 
-    /** Compares the responses with a search of the whole log, for nested prefixes and for some that are too long to index. */
+    /** Compares the responses with a search of the whole log, while nested prefixes come and go. */
     @Test
     void indexFindsExactlyTheMatchingBatches() {
         Random random = new Random(1);
         Supplier<String> names = () -> "x".repeat(random.nextBoolean() ? 0 : 126)
                 + Integer.toBinaryString(random.nextInt(40)).substring(1);
-        List<String> prefixes = Stream.generate(names).limit(30).toList();
+        List<String> prefixes = new ArrayList<>(Stream.generate(names).limit(30).toList());
         TreeMap<Long, String> keyBySeq = new TreeMap<>();
         TreeMap<Long, Long> waitingAfter = new TreeMap<>();
         for (int round = 0; round < 2_000; round++) {
             List<Effect.Send> sent = new ArrayList<>(tick());
             long id = random.nextInt(prefixes.size());
+            if (random.nextInt(4) == 0) {
+                prefixes.set((int) id, names.get());
+            }
             waitingAfter.put(id, Math.max(BATCHES, state.lastExecuted() - random.nextInt(1 << random.nextInt(10))));
             sent.addAll(follow(1, id, prefixes.get((int) id), waitingAfter.get(id), Long.MAX_VALUE));
             for (int step = 0; step < 2; step++) {

@@ -244,9 +244,10 @@ public final class EventSubscriptions {
         return pending;
     }
 
+    /** The index may hold a second copy of the prefix. */
     private static int memoryBytes(FollowRequest request) {
         return REQUEST_OVERHEAD_BYTES
-                + request.prefix().size()
+                + 2 * request.prefix().size()
                 + request.keyLimit().size();
     }
 

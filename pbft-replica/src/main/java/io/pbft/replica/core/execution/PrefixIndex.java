@@ -5,40 +5,41 @@ import io.pbft.protocol.Emitted;
 import io.pbft.replica.core.replicated.EventLog;
 import java.util.ArrayDeque;
 import java.util.List;
-import java.util.Map;
 import java.util.Set;
 import java.util.TreeMap;
 import java.util.TreeSet;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Records which recent batches have events under each subscribed prefix. A new batch therefore concerns only the
  * subscribers of its keys, and a search skips all other batches. The index may name a batch without a match, but it never
  * omits one with a match. NOT thread-safe.
  *
+ * <p>The prefixes form a radix tree, so the work for an event is linear in its key, however the prefixes overlap.
+ *
  * @param <S> the type of a subscriber
  */
 final class PrefixIndex<S extends Comparable<S>> {
-    /** Only this much of a prefix is indexed, which bounds the work per event however many prefixes are nested. */
-    private static final int PREFIX_BYTES_MAX = 128;
-
     private static final int BATCHES_PER_PREFIX_MAX = 64;
 
-    /** A subscribed prefix. */
+    /** A subscribed prefix, or a fork at which subscribed prefixes diverge. */
     final class Entry {
         /** The subscribers that wait for the next event. */
         final Set<S> waiting = new TreeSet<>();
 
-        private final Bytes prefix;
+        /** The bytes that this prefix adds to its parent's. */
+        private Bytes label = Bytes.EMPTY;
+
+        /** The longer prefixes, by the first byte of their label. */
+        private final TreeMap<Byte, Entry> children = new TreeMap<>();
+
+        private @Nullable Entry parent;
         private int subscriberCount;
 
         /** The sequence numbers of all batches after {@link #completeAfterSeq} that have an event under the prefix. */
         private final ArrayDeque<Long> matchingSeqs = new ArrayDeque<>();
 
-        private long completeAfterSeq = indexedUpToSeq;
-
-        private Entry(Bytes prefix) {
-            this.prefix = prefix;
-        }
+        private long completeAfterSeq;
 
         /** Returns the first sequence number from {@code seq} onward whose batch may have a matching event. */
         long firstCandidateFrom(long seq) {
@@ -54,7 +55,7 @@ final class PrefixIndex<S extends Comparable<S>> {
         }
 
         private void record(Long seq, Set<S> affected) {
-            if (seq.equals(matchingSeqs.peekLast())) {
+            if (subscriberCount == 0 || seq.equals(matchingSeqs.peekLast())) {
                 return;
             }
             if (matchingSeqs.size() == BATCHES_PER_PREFIX_MAX) {
@@ -64,36 +65,65 @@ final class PrefixIndex<S extends Comparable<S>> {
             affected.addAll(waiting);
         }
 
-        /** Undoes one call of {@link #acquire}. */
+        private void restart() {
+            matchingSeqs.clear();
+            completeAfterSeq = indexedUpToSeq;
+        }
+
+        private Entry adopt(Entry child, Bytes childLabel) {
+            child.parent = this;
+            child.label = childLabel.compact();
+            children.put(childLabel.get(0), child);
+            return child;
+        }
+
+        /** Undoes one call of {@link #acquire}, and removes the entries that are neither subscribed nor a fork. */
         void release() {
             subscriberCount--;
-            if (subscriberCount == 0) {
-                entries.remove(prefix);
+            Entry entry = this;
+            while (entry.parent != null && entry.subscriberCount == 0 && entry.children.size() < 2) {
+                Entry above = entry.parent;
+                above.children.remove(entry.label.get(0));
+                for (Entry child : entry.children.values()) {
+                    above.adopt(child, entry.label.concat(child.label));
+                }
+                entry = above;
             }
         }
     }
 
-    private final TreeMap<Bytes, Entry> entries = new TreeMap<>();
+    private final Entry root = new Entry();
     private long indexedUpToSeq;
 
     Entry acquire(Bytes prefix) {
-        Entry entry = entries.computeIfAbsent(truncate(prefix), Entry::new);
-        entry.subscriberCount++;
+        Entry entry = root;
+        for (Bytes rest = prefix; !rest.isEmpty(); rest = rest.view(entry.label.size(), rest.size())) {
+            Entry child = entry.children.get(rest.get(0));
+            if (child == null) {
+                entry = entry.adopt(new Entry(), rest);
+            } else if (rest.startsWith(child.label)) {
+                entry = child;
+            } else {
+                int common = rest.asReadOnlyBuffer().mismatch(child.label.asReadOnlyBuffer());
+                entry = entry.adopt(new Entry(), rest.view(0, common));
+                entry.adopt(child, child.label.view(common, child.label.size()));
+            }
+        }
+        if (entry.subscriberCount++ == 0) {
+            entry.restart();
+        }
         return entry;
-    }
-
-    private static Bytes truncate(Bytes key) {
-        return key.size() > PREFIX_BYTES_MAX ? key.slice(0, PREFIX_BYTES_MAX) : key;
     }
 
     /** Discards all recorded batches, and returns all waiting subscribers. The index continues after {@code seq}. */
     Set<S> restartAfter(long seq) {
         Set<S> affected = new TreeSet<>();
         indexedUpToSeq = seq;
-        for (Entry entry : entries.values()) {
-            entry.matchingSeqs.clear();
-            entry.completeAfterSeq = seq;
+        for (ArrayDeque<Entry> open = new ArrayDeque<>(List.of(root)); !open.isEmpty(); ) {
+            Entry entry = open.remove();
+            entry.restart();
             affected.addAll(entry.waiting);
+            open.addAll(entry.children.values());
         }
         return affected;
     }
@@ -101,33 +131,27 @@ final class PrefixIndex<S extends Comparable<S>> {
     /** Records the new batches of a log that ends at {@code seq}, and returns the waiting subscribers that they concern. */
     Set<S> advanceTo(long seq, EventLog log) {
         Set<S> affected = new TreeSet<>();
-        while (!entries.isEmpty()) {
+        while (root.subscriberCount > 0 || !root.children.isEmpty()) {
             List<Emitted> batch = log.firstBatchFrom(indexedUpToSeq + 1);
             if (batch.isEmpty()) {
                 break;
             }
             // All entries share this boxed value.
             Long batchSeq = batch.get(0).place().seq();
-            batch.forEach(event -> recordKey(truncate(event.key()), batchSeq, affected));
+            batch.forEach(event -> recordKey(event.key(), batchSeq, affected));
             indexedUpToSeq = batchSeq;
         }
         indexedUpToSeq = seq;
         return affected;
     }
 
-    /** Visits the prefixes of the key, longest first. Any further one is also a prefix of the entry that was just found. */
     private void recordKey(Bytes key, Long seq, Set<S> affected) {
-        int length = key.size();
-        while (length >= 0) {
-            Map.Entry<Bytes, Entry> floor = entries.floorEntry(key.view(0, length));
-            if (floor == null) {
-                return;
-            }
-            length = floor.getKey().asReadOnlyBuffer().mismatch(key.asReadOnlyBuffer());
-            if (length < 0 || length == floor.getKey().size()) {
-                floor.getValue().record(seq, affected);
-                length = floor.getKey().size() - 1;
-            }
+        Bytes rest = key;
+        Entry entry = root;
+        while (entry != null && rest.startsWith(entry.label)) {
+            entry.record(seq, affected);
+            rest = rest.view(entry.label.size(), rest.size());
+            entry = rest.isEmpty() ? null : entry.children.get(rest.get(0));
         }
     }
 }

@@ -30,7 +30,7 @@ import org.junit.jupiter.api.Test;
 class EventSubscriptionsTest {
     private static final NodeId CLIENT = NodeId.client(5);
 
-    private static final String LONG_PREFIX = "p".repeat(4_096 - EventSubscriptions.REQUEST_OVERHEAD_BYTES);
+    private static final String LONG_PREFIX = "p".repeat((4_096 - EventSubscriptions.REQUEST_OVERHEAD_BYTES) / 2);
     private static final int LONG_REQUESTS_MAX = EventSubscriptions.CLIENT_BYTES_MAX / 4_096;
 
     private CoreHarness world = new CoreHarness(4, CoreHarness.PARAMETERS.withEventBytesMax(1 << 20));
