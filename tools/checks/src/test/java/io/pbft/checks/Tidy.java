@@ -158,6 +158,14 @@ final class Tidy {
                             "io.pbft.trials",
                             "io.pbft.compatibility.trial"),
                     "\\bSystem\\s*\\.\\s*(out|err)\\b"),
+            scoped(
+                    source -> Stream.of("client", "transport", "protocol", "crypto")
+                                    .map(BASE::concat)
+                                    .anyMatch(source::isIn)
+                            && !source.isTest(),
+                    "exit",
+                    "the client library must not end its application's JVM",
+                    "\\bSystem\\s*(\\.|::)\\s*exit\\b|\\bgetRuntime\\s*\\(\\)\\s*(\\.|::)\\s*(exit|halt)\\b"),
             everywhere(
                     "java-serialization",
                     "untrusted bytes must be decoded by a codec with limits",
