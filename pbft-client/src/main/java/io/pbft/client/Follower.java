@@ -9,7 +9,8 @@ import java.util.List;
  * agree on it. These guarantees hold across view changes, replica restarts and reconnections.
  *
  * <p>Methods are called one at a time on the {@link ClientConfig#callbacks()} executor. They may block, in which case
- * events wait at the replicas. If a method throws, the subscription ends, and {@link #onEnd} receives the exception.
+ * events wait at the replicas. Blocked subscribers delay other ones only if their events fill their share of {@link
+ * ClientConfig#withReceiveBytesMax}. If a method throws, the subscription ends, and {@link #onEnd} receives the exception.
  * An exception that is not a {@link PbftException} arrives as the cause of a {@link ClosedException}.
  *
  * @param <E> the event type

@@ -103,6 +103,10 @@ public final class Following implements AutoCloseable {
 
     private void close(PbftException cause) {
         closed = true;
+        synchronized (queue) {
+            // The core stops counting these events, but a blocked subscriber would retain them.
+            queue.clear();
+        }
         loop.unsubscribe(this);
         failSyncs(cause);
     }

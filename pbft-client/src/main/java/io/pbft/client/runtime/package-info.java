@@ -7,7 +7,7 @@
  * callbacks block, and runs the callbacks that an application's executor has dropped.
  *
  * <p>{@code OutstandingLimit} limits the calls in {@code ClientLoop}, and {@code FrameBacklog} pauses a replica's connection
- * at 256 frames or 4 MiB. The client requests no events while a subscriber has 1 MiB to consume. {@code CallbackPool} has a
+ * at 256 frames or its share of {@code receiveBytesMax}. The core limits the events in callbacks. {@code CallbackPool} has a
  * task for each completed call and no fixed bound, so it grows if an application keeps submitting calls while its callbacks
  * block. Likewise, only the application limits its requests for reports and subscriptions.
  */

@@ -14,6 +14,7 @@ import io.pbft.protocol.message.client.FollowRequest;
 import io.pbft.protocol.proof.EventChain;
 import java.util.ArrayList;
 import java.util.Arrays;
+import java.util.Collections;
 import java.util.List;
 import java.util.Optional;
 import java.util.TreeMap;
@@ -24,10 +25,11 @@ import org.junit.jupiter.api.Test;
 /** Tests event subscriptions against four replicas, one of which may be Byzantine. */
 class FollowersTest {
     private static final long TICKET = 9;
+    private static final int SMALL_BUDGET = 1 << 20;
 
     private final TestCluster cluster = new TestCluster(4);
     private final ClientCoreConfig config = ClientCoreConfig.of(0, new Quorum(4), ProtocolParameters.DEFAULT);
-    private final ClientCore core = new ClientCore(config, 1_000);
+    private ClientCore core = new ClientCore(config, 1_000);
     private final Effects effects = new Effects();
 
     /** The events of each batch, by sequence number. */
@@ -460,44 +462,113 @@ class FollowersTest {
         assertThat(told).as("the discarded events are accepted again").hasSize(queries.size());
     }
 
-    @Test
-    void blockedSubscribersShareOneBudgetAndStopNoOtherSubscriber() {
-        for (long seq = 4; seq <= 8; seq++) {
-            happens(seq, "x".repeat(200_000));
-        }
-        for (FollowRequest[] query : subscribeMany(50)) {
-            told.clear();
-            seen.clear();
-            for (int replica = 0; replica < 4; replica++) {
-                sayEvents(replica, query[replica], 4, 5, 6, 7, 8);
-            }
-        }
-        assertThat(told).as("the last subscriber receives only one batch").hasSize(1);
-        assertThat(queriesSent()).isZero();
-        Arrays.fill(asked, null);
-        step(new Input.EventsConsumed(TICKET + 50, EventChain.encodedSize(told)));
-        assertThat(asked[0].after()).isEqualTo(new Place(4, 0));
+    /** Starts a client whose subscribers may hold {@link #SMALL_BUDGET}. */
+    private void useSmallBudget() {
+        ClientCoreConfig small =
+                ClientCoreConfig.of(0, config.members(), 0, ProtocolParameters.DEFAULT, 0, 6 * SMALL_BUDGET);
+        core = new ClientCore(small, 1_000);
+    }
 
-        for (int i = 1; i < 50; i++) {
-            step(new Input.Unsubscribe(TICKET + i));
+    /** Lets all replicas answer with one event per batch. Events with a different index are distinct. */
+    private void offer(FollowRequest[] query, int index, int bodyBytes, long... seqs) {
+        for (long seq : seqs) {
+            Bytes body = Bytes.wrap(new byte[bodyBytes]);
+            log.put(seq, List.of(new Emitted(new Place(seq, index), 1, 2, Bytes.utf8("k"), body)));
         }
-        FollowRequest[] resumed = asked.clone();
         for (int replica = 0; replica < 4; replica++) {
-            sayEvents(replica, resumed[replica], 5, 6, 7, 8);
+            sayEvents(replica, query[replica], seqs);
         }
-        assertThat(told).as("closed subscriptions release the budget").hasSize(5);
+    }
+
+    /** Offers a distinct event to each of 80 subscribers that consume nothing, which exceeds the budget. */
+    private List<FollowRequest[]> exhaustBudget() {
+        List<FollowRequest[]> queries = subscribeMany(82);
+        seen.clear();
+        for (int i = 0; i < 80; i++) {
+            offer(queries.get(i), i, 16_000, 4);
+        }
+        return queries;
     }
 
     @Test
-    void subscriberCatchesUpInOneRoundWhileBlockedOnesExhaustTheBudget() {
-        for (long seq = 4; seq <= 8; seq++) {
-            happens(seq, "x".repeat(200_000));
-        }
+    void subscribersOfTheSameEventShareOneCopy() {
+        useSmallBudget();
+        subscribeMany(100).forEach(query -> offer(query, 0, 16_000, 4));
+        assertThat(told).hasSize(100).allMatch(event -> event == told.getFirst());
+    }
+
+    @Test
+    void blockedSubscribersStayWithinTheBudgetAndStopNoSmallEvents() {
+        useSmallBudget();
+        List<FollowRequest[]> queries = exhaustBudget();
+        assertThat(told).hasSizeBetween(SMALL_BUDGET / 17_000, SMALL_BUDGET / 16_000 + 1);
+        told.clear();
+        seen.clear();
+        tick(1);
+        assertThat(queriesSent()).as("the waiting subscribers fetch nothing").isZero();
+        offer(queries.get(80), 80, 1_000, 4, 5);
+        assertThat(told).extracting(Emitted::place).containsExactly(new Place(4, 80));
+    }
+
+    @Test
+    void manySmallEventsCountWithTheirOverheadForEachSubscriber() {
+        useSmallBudget();
+        happens(4, Collections.nCopies(1_000, "").toArray(String[]::new));
         for (FollowRequest[] query : subscribeMany(20)) {
             for (int replica = 0; replica < 4; replica++) {
-                sayEvents(replica, query[replica], 4, 5, 6, 7, 8);
+                sayEvents(replica, query[replica], 4);
             }
         }
+        assertThat(told).hasSizeBetween(1_000, SMALL_BUDGET / 128);
+    }
+
+    @Test
+    void releasedMemoryGoesToTheSubscriberThatHasWaitedLongest() {
+        useSmallBudget();
+        List<FollowRequest[]> queries = exhaustBudget();
+        int first = told.size();
+        long bytes = EventChain.encodedSize(List.of(told.getFirst()));
+        List<Input> releases = List.of(
+                new Input.EventsConsumed(TICKET + 1, bytes),
+                new Input.Unsubscribe(TICKET + 2),
+                new Input.EventsConsumed(TICKET + 3, bytes));
+        for (int i = 0; i < releases.size(); i++) {
+            told.clear();
+            step(releases.get(i));
+            offer(queries.get(81), 81, 16_000, 4);
+            seen.clear();
+            Arrays.fill(asked, null);
+            tick(1);
+            assertThat(queriesSent()).as("one subscriber resumes").isEqualTo(4);
+            FollowRequest[] resumed = asked.clone();
+            assertThat(resumed[0].id()).isEqualTo(queries.get(first + i)[0].id());
+            assertThat(resumed[0].after()).as("it skips no event").isEqualTo(Place.endOf(3));
+            offer(resumed, first + i, 16_000, 4);
+            assertThat(told).extracting(Emitted::place).containsExactly(new Place(4, first + i));
+        }
+    }
+
+    @Test
+    void closedSubscriptionsLeaveTheWholeBudget() {
+        useSmallBudget();
+        exhaustBudget();
+        int fitting = told.size();
+        // Each of these subscriptions holds an event, waits, or has a reservation when it is closed.
+        LongStream.rangeClosed(1, 82).forEach(i -> step(new Input.Unsubscribe(TICKET + i)));
+        told.clear();
+        exhaustBudget();
+        assertThat(told).hasSize(fitting);
+    }
+
+    @Test
+    void subscriberCatchesUpInOneRoundWhileBlockedOnesStopAllPrefetching() {
+        useSmallBudget();
+        List<FollowRequest[]> blocked = subscribeMany(10);
+        for (int i = 0; i < blocked.size(); i++) {
+            told.clear();
+            offer(blocked.get(i), i, 40_000, 4, 5, 6, 7, 8);
+        }
+        assertThat(told).as("the last subscriber receives only one batch").hasSize(1);
         long[] backlog = LongStream.rangeClosed(9, 108).toArray();
         Arrays.stream(backlog).forEach(seq -> happens(seq, "small"));
         told.clear();

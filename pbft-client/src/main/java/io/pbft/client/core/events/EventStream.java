@@ -1,5 +1,7 @@
 package io.pbft.client.core.events;
 
+import static io.pbft.client.core.events.UnconsumedEvents.ITEM_OVERHEAD_BYTES;
+
 import io.pbft.client.core.ClientCoreConfig;
 import io.pbft.client.core.Effect;
 import io.pbft.client.core.Effects;
@@ -49,22 +51,13 @@ final class EventStream {
      */
     private static final int HORIZONS_MAX = 16;
 
-    /** Backpressure threshold: no events are requested while the application has this many unconsumed bytes. */
-    static final long UNCONSUMED_BYTES_MAX = 1 << 20;
-
-    /** A stream may deliver this much even if blocked subscribers have used up the client's budget, so that it can catch up. */
-    private static final long RESERVED_BYTES = 32 << 10;
-
-    /** The approximate memory of a decoded event or chain mark, apart from its key and body. */
-    private static final int ITEM_OVERHEAD_BYTES = 128;
-
     final long ticket;
     final long id;
     private final Bytes prefix;
     private final Bytes upperBound;
     private final Supplier<ClientCoreConfig> config;
     private final ReplicaTracker replicas;
-    private final UnconsumedEvents allUnconsumed;
+    private final UnconsumedEvents.Backlog backlog;
 
     /** The position up to which events were delivered, or {@link Place#NOW} until that position is resolved. */
     private Place deliveredUpTo;
@@ -98,7 +91,6 @@ final class EventStream {
     /** The number of source changes during the current query. */
     private int sourceSwitchCount;
 
-    private long unconsumedBytes;
     private boolean ended;
 
     /** The target sequence numbers of the {@link CommitHorizon} queries that the stream has not reached, by query number. */
@@ -116,8 +108,8 @@ final class EventStream {
             int sourceReplica,
             Supplier<ClientCoreConfig> config,
             ReplicaTracker replicas,
-            UnconsumedEvents allUnconsumed) {
-        this.allUnconsumed = allUnconsumed;
+            UnconsumedEvents.Backlog backlog) {
+        this.backlog = backlog;
         this.ticket = follow.ticket();
         this.prefix = follow.prefix();
         this.upperBound = follow.upperBound();
@@ -152,7 +144,7 @@ final class EventStream {
     private void sendQuery(long number, long tick, Effects out) {
         Arrays.fill(replies, null);
         setSourceBatches(List.of());
-        queryInFlight = unconsumedBytes == 0 || (unconsumedBytes < UNCONSUMED_BYTES_MAX && !allUnconsumed.isFull());
+        queryInFlight = backlog.wantsEvents();
         if (!queryInFlight) {
             return;
         }
@@ -226,23 +218,23 @@ final class EventStream {
 
     /** Records that the application has consumed events, and resumes querying if backpressure has ended. */
     void onEventsConsumed(long bytes, long tick, Effects out) {
-        addUnconsumed(-bytes);
-        if (!queryInFlight && !deliveredUpTo.equals(Place.NOW)) {
+        backlog.release(bytes);
+        resume(tick, out);
+    }
+
+    private void resume(long tick, Effects out) {
+        if (!queryInFlight && !deliveredUpTo.equals(Place.NOW) && backlog.wantsEvents()) {
             sendQuery(lowestHorizonSeq(), tick, out);
         }
     }
 
-    private void addUnconsumed(long bytes) {
-        unconsumedBytes += bytes;
-        allUnconsumed.add(bytes);
-    }
-
     void onRemoved() {
-        addUnconsumed(-unconsumedBytes);
+        backlog.close();
     }
 
     void tick(long tick, Effects out) {
         if (!queryInFlight) {
+            resume(tick, out);
             return;
         }
         // Back off after each full rotation, because the network is then the likely cause of the delay.
@@ -389,13 +381,12 @@ final class EventStream {
         for (int i = 0;
                 i < sourceBatches.size() && sourceMarks.get(i).position().compareTo(place) <= 0;
                 i++) {
-            if (i > 0 && unconsumedBytes >= RESERVED_BYTES && allUnconsumed.isFull()) {
+            List<Emitted> events = backlog.admit(sourceBatches.get(i).events());
+            if (events.isEmpty()) {
                 // The next query fetches the remaining batches again.
-                place = sourceMarks.get(i - 1).position();
+                place = i == 0 ? deliveredUpTo : sourceMarks.get(i - 1).position();
                 break;
             }
-            List<Emitted> events = sourceBatches.get(i).events();
-            addUnconsumed(EventChain.encodedSize(events));
             out.add(new Effect.DeliverEvents(ticket, events));
         }
         advancedTick = tick;

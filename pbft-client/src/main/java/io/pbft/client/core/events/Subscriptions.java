@@ -52,7 +52,8 @@ public final class Subscriptions {
             case Input.Subscribe follow -> {
                 lastId++;
                 int source = (int) Math.floorMod(lastId, (long) replicas.idLimit());
-                EventStream stream = new EventStream(follow, lastId, source, config, replicas, unconsumed);
+                EventStream stream =
+                        new EventStream(follow, lastId, source, config, replicas, unconsumed.new Backlog());
                 byTicket.put(stream.ticket, stream);
                 byId.put(stream.id, stream);
                 stream.begin(tick, out);
