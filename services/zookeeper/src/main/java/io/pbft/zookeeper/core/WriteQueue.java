@@ -3,8 +3,10 @@ package io.pbft.zookeeper.core;
 import io.pbft.crypto.Bytes;
 import io.pbft.zookeeper.tree.TreeRequest;
 import io.pbft.zookeeper.tree.TreeRequest.SessionWrite;
+import io.pbft.zookeeper.tree.Write;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
+import java.util.Comparator;
 import java.util.List;
 import java.util.Optional;
 
@@ -12,11 +14,14 @@ import java.util.Optional;
  * Batches writes into operations for the replicas.
  *
  * <p>Only one operation is in flight at a time. This preserves the order of each session's writes even if messages are
- * lost or reordered. A write that exceeds the size of an operation is uploaded in parts.
+ * lost or reordered. It also keeps a heartbeat, which shares the front end's session in the cluster, from waiting behind
+ * a backlog of deferred operations. A write that exceeds the size of an operation is uploaded in parts.
  *
- * <p>Each operation takes a round trip to the cluster, so a long queue adds only delay, also for the writes that resume
- * and expire sessions. Clients therefore pause at a backlog of a few round trips, whatever the size of the heap. Not
- * thread-safe.
+ * <p>Each operation takes a round trip to the cluster, so a long queue adds only delay, also for the writes that open
+ * and expire sessions. Clients therefore pause at a backlog of a few round trips, whatever the size of the heap.
+ *
+ * <p>A write that resumes a session overtakes the queue, because the session expires while it waits. The overtaken writes
+ * of that session then fail, as after a move to a different front end. Not thread-safe.
  */
 final class WriteQueue {
     /** The backlog of eight full operations, which takes eight round trips. */
@@ -31,7 +36,11 @@ final class WriteQueue {
     private final long bytesMax;
     private long queuedBytes;
     private final ArrayDeque<QueuedWrite> queuedWrites = new ArrayDeque<>();
+    private final ArrayDeque<QueuedWrite> resumptions = new ArrayDeque<>();
     private List<SessionWrite> writesInFlight = List.of();
+
+    /** Whether the last operation was a part. Resumptions alternate with parts, so that they cannot starve an upload. */
+    private boolean sentPartLast;
 
     /** The encoded write that is being uploaded in parts. */
     private Bytes largeWrite = Bytes.EMPTY;
@@ -60,38 +69,45 @@ final class WriteQueue {
     }
 
     private long memoryBytes() {
-        return queuedBytes + (long) queuedWrites.size() * Connection.REQUEST_OVERHEAD_BYTES;
+        return queuedBytes + (long) (queuedWrites.size() + resumptions.size()) * Connection.REQUEST_OVERHEAD_BYTES;
     }
 
     /** @param bytes the size that {@link TreeRequest#sizeOf} returned */
     void add(SessionWrite write, int bytes) {
-        queuedWrites.add(new QueuedWrite(write, bytes));
+        (write.write() instanceof Write.MoveSession ? resumptions : queuedWrites).add(new QueuedWrite(write, bytes));
         queuedBytes += bytes;
     }
 
-    private QueuedWrite removeFirst() {
-        QueuedWrite first = queuedWrites.remove();
+    private QueuedWrite removeFirst(ArrayDeque<QueuedWrite> queue) {
+        QueuedWrite first = queue.remove();
         queuedBytes -= first.bytes();
         return first;
     }
 
     /** Returns the next operation, or empty if the queue is empty or an operation is in flight. */
     Optional<TreeRequest> nextOperation() {
-        if (partInFlight || !writesInFlight.isEmpty() || queuedWrites.isEmpty()) {
+        if (partInFlight || !writesInFlight.isEmpty() || size() == 0) {
             return Optional.empty();
         }
-        if (queuedWrites.element().bytes() > TreeRequest.WRITE_BYTES_MAX) {
+        sentPartLast = !queuedWrites.isEmpty()
+                && queuedWrites.element().bytes() > TreeRequest.WRITE_BYTES_MAX
+                && (resumptions.isEmpty() || !sentPartLast);
+        if (sentPartLast) {
             return Optional.of(nextPart(queuedWrites.element().write()));
         }
         List<SessionWrite> writes = new ArrayList<>();
         int capacity = TreeRequest.WRITE_BYTES_MAX;
-        while (!queuedWrites.isEmpty()
-                && writes.size() < TreeRequest.WRITES_MAX
-                && queuedWrites.element().bytes() <= capacity) {
-            QueuedWrite first = removeFirst();
-            writes.add(first.write());
-            capacity -= first.bytes();
+        for (ArrayDeque<QueuedWrite> queue : List.of(resumptions, queuedWrites)) {
+            while (!queue.isEmpty()
+                    && writes.size() < TreeRequest.WRITES_MAX
+                    && queue.element().bytes() <= capacity) {
+                QueuedWrite first = removeFirst(queue);
+                writes.add(first.write());
+                capacity -= first.bytes();
+            }
         }
+        // Replicas require ascending numbers within an operation.
+        writes.sort(Comparator.comparingLong(SessionWrite::number));
         writesInFlight = writes;
         return Optional.of(new TreeRequest.Writes(frontEndId, writes));
     }
@@ -107,7 +123,7 @@ final class WriteQueue {
             return new TreeRequest.Part(frontEndId, sentPartCount++, part);
         }
         TreeRequest whole = new TreeRequest.Whole(frontEndId, sentPartCount);
-        writesInFlight = List.of(removeFirst().write());
+        writesInFlight = List.of(removeFirst(queuedWrites).write());
         resetUpload();
         return whole;
     }
@@ -127,7 +143,7 @@ final class WriteQueue {
     List<SessionWrite> onFailed() {
         List<SessionWrite> lost = writesInFlight;
         if (partInFlight) {
-            lost = List.of(removeFirst().write());
+            lost = List.of(removeFirst(queuedWrites).write());
             resetUpload();
         }
         onCompleted();
@@ -135,6 +151,6 @@ final class WriteQueue {
     }
 
     int size() {
-        return queuedWrites.size() + writesInFlight.size();
+        return queuedWrites.size() + resumptions.size() + writesInFlight.size();
     }
 }

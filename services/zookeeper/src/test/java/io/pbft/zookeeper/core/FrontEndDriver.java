@@ -35,6 +35,7 @@ final class FrontEndDriver implements Effects {
     int orderedOperations;
 
     private final TreeMap<Long, ArrayDeque<JuteReader>> frames = new TreeMap<>();
+    private final TreeMap<Long, Long> sessions = new TreeMap<>();
     private final ArrayDeque<Runnable> writes = new ArrayDeque<>();
     private final ArrayDeque<Runnable> sessionWrites = new ArrayDeque<>();
     private final ArrayDeque<Runnable> reads = new ArrayDeque<>();
@@ -68,7 +69,24 @@ final class FrontEndDriver implements Effects {
         long connection = connect(address);
         requestSession(connection);
         advance(100);
-        frames.get(connection).remove();
+        JuteReader response = frames.get(connection).remove();
+        response.i64();
+        sessions.put(connection, response.i64());
+        return connection;
+    }
+
+    /** Asks for the session of {@code former} on a new connection, and returns that connection. */
+    long resumeSession(long former) {
+        long connection = connect("127.0.0.1");
+        Optional<Bytes> password = Optional.of(ConnectRequest.zeroPassword());
+        deliver(
+                connection,
+                new JuteWriter()
+                        .i32(0)
+                        .i64(0)
+                        .i32(40_000)
+                        .i64(sessions.get(former))
+                        .buffer(password));
         return connection;
     }
 

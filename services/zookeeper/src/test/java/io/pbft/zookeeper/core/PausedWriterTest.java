@@ -3,6 +3,7 @@ package io.pbft.zookeeper.core;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.pbft.crypto.Bytes;
+import io.pbft.zookeeper.tree.internal.Errors;
 import java.util.List;
 import java.util.Optional;
 import java.util.stream.Stream;
@@ -160,5 +161,32 @@ class PausedWriterTest {
         driver.settle();
         assertThat(driver.hasReply(newcomer)).isTrue();
         assertThat(driver.orderedOperations - before).isBetween(8, 14);
+    }
+
+    /** One write is in flight, and one may share the operation of the resumption. The larger writes are uploaded in parts. */
+    @ParameterizedTest
+    @ValueSource(ints = {200_000, 600_000})
+    void heartbeatAndResumptionWaitForOneOperationOfABacklog(int bytes) {
+        List<Long> writers = Stream.generate(driver::openSession).limit(30).toList();
+        long zxid = driver.frontEnd.appliedZxid();
+        int operations = driver.orderedOperations;
+        driver.delaySessionWrites = true;
+        writers.forEach(each -> write(each, bytes));
+        driver.settle();
+        long resumed = driver.resumeSession(writer);
+        driver.deliver(resumed, driver.request(Opcodes.PING));
+        driver.settle();
+        assertThat(driver.orderedOperations - operations)
+                .as("operations that precede a heartbeat")
+                .isOne();
+
+        driver.delaySessionWrites = false;
+        driver.settle();
+        driver.nextReply(resumed);
+        assertThat(driver.nextReply(resumed).zxid() - zxid)
+                .as("writes up to the resumption")
+                .isBetween(1L, 3L);
+        assertThat(writers).allMatch(each -> driver.nextReply(each).error() == Errors.NO_NODE);
+        assertThat(driver.closed).containsExactly(writer);
     }
 }
