@@ -137,8 +137,8 @@ public final class ClusterEtcd implements Etcd, AutoCloseable {
     }
 
     @Override
-    public CompletableFuture<LeaseKeepAliveResponse> leaseKeepAlive(LeaseKeepAliveRequest request) {
-        return driver.call((core, callback) -> core.leases().keepAlive(request, callback));
+    public CompletableFuture<LeaseKeepAliveResponse> leaseKeepAlive(LeaseKeepAliveRequest request, String connection) {
+        return driver.call((core, callback) -> core.leases().keepAlive(request, connection, callback));
     }
 
     @Override

@@ -43,8 +43,12 @@ public interface Etcd {
 
     CompletableFuture<LeaseRevokeResponse> leaseRevoke(LeaseRevokeRequest request);
 
-    /** Renews a lease once. Concurrent renewals are combined into one operation of the cluster. */
-    CompletableFuture<LeaseKeepAliveResponse> leaseKeepAlive(LeaseKeepAliveRequest request);
+    /**
+     * Renews a lease once. Concurrent renewals are combined into one operation of the cluster.
+     *
+     * @param connection identifies the caller. If renewals have to wait, connections are served round-robin
+     */
+    CompletableFuture<LeaseKeepAliveResponse> leaseKeepAlive(LeaseKeepAliveRequest request, String connection);
 
     CompletableFuture<LeaseTimeToLiveResponse> leaseTimeToLive(LeaseTimeToLiveRequest request);
 

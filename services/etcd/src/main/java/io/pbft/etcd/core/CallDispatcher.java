@@ -8,6 +8,7 @@ import io.pbft.etcd.codec.Call;
 import io.pbft.etcd.codec.CallCodec;
 import io.pbft.etcd.codec.Command;
 import io.pbft.etcd.codec.EtcdLimits;
+import io.pbft.etcd.codec.Requests;
 import io.pbft.etcd.codec.Result;
 import io.pbft.etcd.codec.ResultCodec;
 import io.pbft.etcd.core.Effects.Mode;
@@ -37,6 +38,17 @@ final class CallDispatcher {
 
     private static final int COMMANDS_IN_FLIGHT_MAX = 16;
 
+    /**
+     * Limits the weight of a command, and a lane sends no further command while this weight is in flight. The cluster
+     * defers the commands that exceed the work of a batch, and heartbeats and renewals would wait behind them, because all
+     * share one session. Bulk work therefore waits here, where they overtake it. A second session would halve the number
+     * of front ends that can share a client key.
+     */
+    private static final int WEIGHT_MAX = EtcdLimits.COMMAND_BYTES_MAX;
+
+    /** A call weighs its size, which limits its work on the replicas, but at least this much for each of its operations. */
+    private static final int OP_WEIGHT = WEIGHT_MAX / EtcdLimits.CALLS_MAX;
+
     /** New requests are rejected while this many bytes are queued. Each call counts at least its overhead. */
     private static final long QUEUED_BYTES_MAX = 64 << 20;
 
@@ -45,13 +57,17 @@ final class CallDispatcher {
     /** A call that exceeded the work limit of its command is padded to at least this size, and then grows eightfold. */
     private static final int PADDED_BYTES_MIN = 4 << 10;
 
-    private record QueuedCall(Bytes call, long queuedAtMillis, Callback<Result> callback) {
+    private record QueuedCall(Bytes call, int ops, long queuedAtMillis, Callback<Result> callback) {
+        int weight() {
+            return Math.clamp((long) ops * OP_WEIGHT, call.size(), WEIGHT_MAX);
+        }
+
         /** Returns the call with more padding, or null if it already fills a command. */
         @Nullable
         QueuedCall padded() {
             int size = Math.min(EtcdLimits.COMMAND_BYTES_MAX, Math.max(PADDED_BYTES_MIN, call.size() * 8));
             Bytes padded = CallCodec.pad(call, size);
-            return padded.size() > call.size() ? new QueuedCall(padded, queuedAtMillis, callback) : null;
+            return padded.size() > call.size() ? new QueuedCall(padded, ops, queuedAtMillis, callback) : null;
         }
     }
 
@@ -98,17 +114,14 @@ final class CallDispatcher {
         } else if (encoded.size() > EtcdLimits.COMMAND_BYTES_MAX) {
             uploads.add(encoded, callback);
         } else {
-            (call.isReadOnly() ? reads : writes).add(encoded, callback);
+            int ops = call instanceof Call.Txn txn ? Requests.countOps(txn.request()) : 1;
+            (call.isReadOnly() ? reads : writes).add(new QueuedCall(encoded, ops, nowMillis, callback), false);
         }
     }
 
-    /** Renews a lease, even if the queues of other calls are full. */
+    /** Renews a lease, even if the queues of other calls are full. {@link Renewals} limits these calls. */
     void renewLease(long lease, Callback<Result> callback) {
-        if (renewals.queuedBytes > QUEUED_BYTES_MAX) {
-            callback.fail(new EtcdException(EtcdError.TOO_MANY_REQUESTS));
-        } else {
-            renewals.add(CallCodec.encode(new Call.KeepAlive(lease)), callback);
-        }
+        renewals.add(CallCodec.encode(new Call.KeepAlive(lease)), callback);
     }
 
     /** Reads committed history. It never changes, so f + 1 matching replies suffice unless those replicas are behind. */
@@ -221,6 +234,7 @@ final class CallDispatcher {
         private final BatchDelay delay = new BatchDelay();
         private long queuedBytes;
         private int commandsInFlight;
+        private int weightInFlight;
         private long nextCommandMillis;
 
         /** The calls in the next command. It shrinks while commands run only partly, to limit what is sent again. */
@@ -233,7 +247,7 @@ final class CallDispatcher {
         }
 
         void add(Bytes call, Callback<Result> callback) {
-            add(new QueuedCall(call, nowMillis, callback), false);
+            add(new QueuedCall(call, 0, nowMillis, callback), false);
         }
 
         private void add(QueuedCall queued, boolean first) {
@@ -260,6 +274,7 @@ final class CallDispatcher {
         boolean isDue() {
             return !queue.isEmpty()
                     && commandsInFlight < COMMANDS_IN_FLIGHT_MAX
+                    && weightInFlight < WEIGHT_MAX
                     && (queue.size() >= batchSize
                             || queuedBytes >= EtcdLimits.COMMAND_BYTES_MAX
                             || (commandsInFlight == 0
@@ -271,17 +286,19 @@ final class CallDispatcher {
             delay.onSent(queue.size());
             List<QueuedCall> batch = new ArrayList<>();
             List<Bytes> calls = new ArrayList<>();
-            int space = EtcdLimits.COMMAND_BYTES_MAX;
+            int space = WEIGHT_MAX;
             while (!queue.isEmpty()
                     && batch.size() < batchSize
-                    && queue.element().call().size() <= space) {
+                    && queue.element().weight() <= space) {
                 QueuedCall queued = poll();
-                space -= queued.call().size();
+                space -= queued.weight();
                 batch.add(queued);
                 calls.add(queued.call());
             }
             nextCommandMillis = nowMillis + (mode == Mode.ORDERED ? ORDERED_INTERVAL_MILLIS : READ_INTERVAL_MILLIS);
-            send(mode, Command.encodeBatch(calls), trackInFlight(batch));
+            int weight = WEIGHT_MAX - space;
+            weightInFlight += weight;
+            send(mode, Command.encodeBatch(calls), trackInFlight(batch).andThen(() -> weightInFlight -= weight));
         }
 
         /** Counts a command as in flight, and returns the callback for its results. */

@@ -26,10 +26,12 @@ import java.util.List;
 public final class LeaseCalls {
     private final CallDispatcher dispatcher;
     private final ResponseHeaders headers;
+    private final Renewals renewals;
 
     LeaseCalls(CallDispatcher dispatcher, ResponseHeaders headers) {
         this.dispatcher = dispatcher;
         this.headers = headers;
+        this.renewals = new Renewals(dispatcher);
     }
 
     public void grant(LeaseGrantRequest request, Callback<LeaseGrantResponse> callback) {
@@ -48,8 +50,8 @@ public final class LeaseCalls {
     }
 
     /** Renews a lease. The response is sent only after the cluster has executed the renewal. */
-    public void keepAlive(LeaseKeepAliveRequest request, Callback<LeaseKeepAliveResponse> callback) {
-        dispatcher.renewLease(request.id(), callback.forStep(result -> {
+    public void keepAlive(LeaseKeepAliveRequest request, String connection, Callback<LeaseKeepAliveResponse> callback) {
+        renewals.add(connection, request.id(), callback.forStep(result -> {
             Result.LeaseState lease = (Result.LeaseState) result;
             callback.succeed(
                     new LeaseKeepAliveResponse(headers.forRevision(lease.revision()), lease.id(), lease.grantedTtl()));

@@ -16,4 +16,7 @@ public interface Call {
 
     /** Returns the URL at which the caller can reach this front end. */
     String clientUrl();
+
+    /** Returns an ID that only the calls of one connection share. */
+    String connectionId();
 }

@@ -68,7 +68,7 @@ public final class Methods {
                 method(
                         Method.Kind.PAIRED_STREAM,
                         LeaseKeepAliveRequest.class,
-                        (request, call) -> etcd.leaseKeepAlive(request)),
+                        (request, call) -> etcd.leaseKeepAlive(request, call.connectionId())),
                 "lease/keepalive");
         add(
                 "etcdserverpb.Lease/LeaseTimeToLive",

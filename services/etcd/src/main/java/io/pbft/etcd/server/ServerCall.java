@@ -240,6 +240,11 @@ abstract class ServerCall implements Call {
         return endpoint.clientUrl(channel);
     }
 
+    @Override
+    public final String connectionId() {
+        return channel.id().asLongText();
+    }
+
     /** Runs a task on the event loop. Returns false if the server has stopped, which has ended this call. */
     private boolean runOnEventLoop(Runnable task) {
         try {

@@ -7,6 +7,9 @@ import io.pbft.crypto.Bytes;
 import io.pbft.etcd.api.EtcdError;
 import io.pbft.etcd.api.Kv.PutRequest;
 import io.pbft.etcd.api.Kv.PutResponse;
+import io.pbft.etcd.api.Kv.RequestOp;
+import io.pbft.etcd.api.Kv.TxnRequest;
+import io.pbft.etcd.api.Kv.TxnResponse;
 import io.pbft.etcd.api.Lease.LeaseGrantRequest;
 import io.pbft.etcd.api.Lease.LeaseGrantResponse;
 import io.pbft.etcd.api.Lease.LeaseKeepAliveRequest;
@@ -15,9 +18,15 @@ import io.pbft.etcd.api.Lease.LeaseLeasesResponse;
 import io.pbft.etcd.api.Lease.LeaseStatus;
 import io.pbft.etcd.api.Lease.LeaseTimeToLiveRequest;
 import io.pbft.etcd.api.Lease.LeaseTimeToLiveResponse;
+import io.pbft.etcd.codec.Call;
+import io.pbft.etcd.codec.Command;
+import java.util.ArrayList;
 import java.util.List;
+import java.util.stream.IntStream;
+import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
 class LeaseTest {
@@ -29,7 +38,8 @@ class LeaseTest {
     }
 
     private long keepAlive(long id) {
-        return cluster.<LeaseKeepAliveResponse>call(done -> leases.keepAlive(new LeaseKeepAliveRequest(id), done))
+        return cluster.<LeaseKeepAliveResponse>call(
+                        done -> leases.keepAlive(new LeaseKeepAliveRequest(id), "light", done))
                 .ttl();
     }
 
@@ -87,6 +97,70 @@ class LeaseTest {
             cluster.advance(1_000);
             assertThat(keepAlive(id)).isEqualTo(3);
         }
+    }
+
+    /** The cluster executes the commands of a session in order, and defers those that exceed the work of a batch. */
+    @ParameterizedTest
+    @CsvSource({"1, 1000, 5000, 480", "100, 0, 200, 20"})
+    void renewalAndHeartbeatWaitForAtMostTwoCommandsOfLimitedWork(int puts, int valueBytes, int txns, int txnsAhead) {
+        long id = grant(3, 0).id();
+        List<RequestOp> ops = IntStream.range(0, puts)
+                .<RequestOp>mapToObj(i -> PutRequest.of(Bytes.utf8("k" + i), Bytes.wrap(new byte[valueBytes]), 0))
+                .toList();
+        TxnRequest txn = new TxnRequest(List.of(), ops, List.of());
+        List<List<Object>> bulk = Stream.generate(() -> cluster.<TxnResponse>start(done -> cluster.core.txn(txn, done)))
+                .limit(txns)
+                .toList();
+        cluster.core.flush();
+        List<Object> renewal = startRenewal("light", id);
+        cluster.nowMillis += 500;
+        cluster.core.tick(cluster.nowMillis);
+        cluster.core.flush();
+
+        List<List<Call>> sent = cluster.sent.stream()
+                .map(command -> ((Command.Batch) Command.decode(command.command())).calls())
+                .toList();
+        assertThat(sent.stream().map(calls -> calls.getFirst().getClass().getSimpleName()))
+                .containsExactly("Txn", "Txn", "KeepAlive", "Heartbeat");
+        assertThat(sent.get(0).size() + sent.get(1).size()).isLessThanOrEqualTo(txnsAhead);
+        cluster.settle();
+        assertThat(renewal).hasExactlyElementsOfTypes(LeaseKeepAliveResponse.class);
+        assertThat(bulk).allSatisfy(outcome -> assertThat(outcome).hasExactlyElementsOfTypes(TxnResponse.class));
+    }
+
+    /** The light connection's ID sorts before or after those of the flood. */
+    @ParameterizedTest
+    @CsvSource({"1, a", "1, z", "100, a", "100, z"})
+    void floodOfRenewalsNeitherRejectsNorBuriesThoseOfADifferentConnection(int connections, String light) {
+        long id = grant(3, 0).id();
+        List<List<Object>> flood = new ArrayList<>();
+        List<Object> renewal = List.of();
+        for (int i = 0; i < 2 * Renewals.WAITING_MAX; i++) {
+            flood.add(startRenewal("flood" + i % connections, 1_000L + i));
+            if (i == Renewals.DISPATCHED_MAX + Renewals.WAITING_MAX - 1) {
+                renewal = startRenewal(light, id);
+            }
+        }
+        while (renewal.isEmpty()) {
+            cluster.core.flush();
+            LocalCluster.SentCommand oldest = cluster.sent.remove();
+            cluster.core.onResponse(oldest.id(), cluster.execute(oldest));
+        }
+
+        assertThat(renewal).hasExactlyElementsOfTypes(LeaseKeepAliveResponse.class);
+        List<Object> outcomes = flood.stream().flatMap(List::stream).toList();
+        assertThat(outcomes.contains(EtcdError.TOO_MANY_REQUESTS)).isTrue();
+        assertThat(outcomes.stream()
+                        .filter(LeaseKeepAliveResponse.class::isInstance)
+                        .count())
+                .isLessThan(2L * Renewals.DISPATCHED_MAX);
+        cluster.core.stop();
+        assertThat(flood.stream().allMatch(outcome -> outcome.size() == 1)).isTrue();
+    }
+
+    private List<Object> startRenewal(String connection, long id) {
+        return cluster.<LeaseKeepAliveResponse>start(
+                done -> leases.keepAlive(new LeaseKeepAliveRequest(id), connection, done));
     }
 
     @Test

@@ -81,7 +81,7 @@ final class SimulatedFrontEnd {
         if (choice < 30) {
             core.leases().grant(new LeaseGrantRequest(2, id), ignored());
         } else if (choice < 32) {
-            core.leases().keepAlive(new LeaseKeepAliveRequest(id), ignored());
+            core.leases().keepAlive(new LeaseKeepAliveRequest(id), "client", ignored());
         } else if (choice < 34) {
             core.leases().revoke(new LeaseRevokeRequest(id), ignored());
         } else if (choice < 38) {
