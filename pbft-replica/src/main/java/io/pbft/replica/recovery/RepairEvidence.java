@@ -132,6 +132,12 @@ public final class RepairEvidence {
         return requestsAfter(lastRevealedSeq());
     }
 
+    /** Returns whether an outcome after the stable checkpoint is certified, and only null requests follow it. */
+    boolean isLastBatchCertified() {
+        return certifiedSeq() > stable.seq()
+                && requestsAfter(certifiedSeq()).findAny().isEmpty();
+    }
+
     private boolean hasOutcome(long seq) {
         return outcomes.records().stream().anyMatch(each -> each.seq() == seq);
     }

@@ -62,8 +62,7 @@ public record RepairPlanner(
         Optional<Long> unconfirmed =
                 evidence.unconfirmedSeqs().findFirst().filter(any -> evidence.latest.confirmsOutcomes());
         // A kept state discards every outcome after its base, so it is used only for batches without one.
-        boolean mayKeep = (unconfirmed.isEmpty() && evidence.certifiedSeq() == evidence.stable.seq())
-                || evidence.ranUnchainedBatches();
+        boolean mayKeep = (unconfirmed.isEmpty() && !evidence.isLastBatchCertified()) || evidence.ranUnchainedBatches();
         if (keep && mayKeep) {
             return Optional.empty();
         }
