@@ -1,5 +1,7 @@
-package io.pbft.cli.cluster;
+package io.pbft.cli.run;
 
+import io.pbft.cli.cluster.ClusterDirOption;
+import io.pbft.cli.cluster.ReplicaPack;
 import io.pbft.cli.probe.StartGuard;
 import io.pbft.cli.support.RiskOptions;
 import io.pbft.support.Exit;
