@@ -42,7 +42,9 @@ class KeyGenerationTest {
                 .hasMessageContaining("was not generated in");
         assertThat(folder("m1").replicaDirectory(0)).doesNotExist();
 
-        assertThat(ReplicaPack.unpackIfAbsent(pack, folder("m0"))).isZero();
+        CommandRun provisioned =
+                CommandRun.of("provision", "--dir", folder("m0").path(), "--pack", pack, "--first-start");
+        assertThat(provisioned.out()).contains("replica 0 for its first start");
         Path replica = folder("m0").replicaDirectory(0);
         assertThat(UnassignedKeyStore.publicKeyOf(replica.resolve("key.pem"))).hasToString(key);
         assertThat(replica.resolve("cluster.first.json")).exists();

@@ -71,7 +71,7 @@ public final class SegmentFiles {
                         "the journal " + directory.toAbsolutePath() + " has two segments with the number "
                                 + number + ": " + other.getFileName() + " and " + file.getFileName()
                                 + ". If one is only a copy, move it out of that directory. Otherwise move the whole"
-                                + " directory away, and start this replica once with --rejoin, while the other"
+                                + " directory away, and run 'pbft provision --rejoin' while the other"
                                 + " replicas are healthy");
             }
         }

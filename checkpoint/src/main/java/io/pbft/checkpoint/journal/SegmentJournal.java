@@ -300,15 +300,15 @@ public final class SegmentJournal implements Journal {
                     "the journal " + journalDirectory.toAbsolutePath()
                             + " is gone: its mark file exists, but it has no segments. Restore the directory only if"
                             + " you have the original, never from an older copy. If it is lost and the other replicas"
-                            + " are healthy, start this replica once with --rejoin");
+                            + " are healthy, run 'pbft provision --rejoin'");
         }
         if (found.unreadable()) {
             // If the operator has requested a rejoin, this kind of failure quarantines the journal.
             throw StorageFailure.damaged(
                     Part.JOURNAL,
                     "the journal " + found.problems().get(0).message()
-                            + ". If the error persists, check the disk's health, then start this replica once with"
-                            + " --rejoin, while the other replicas are healthy");
+                            + ". If the error persists, check the disk's health, then run"
+                            + " 'pbft provision --rejoin' while the other replicas are healthy");
         }
         if (found.hasLostVotes()) {
             throw StorageFailure.damaged(
@@ -320,8 +320,8 @@ public final class SegmentJournal implements Journal {
                                     .limit(3)
                                     .map(JournalScan.Problem::message)
                                     .collect(Collectors.joining("; "))
-                            + ". Check the disk's health, then start this replica once with --rejoin,"
-                            + " while the other replicas are healthy. It then catches up from its peers and"
+                            + ". Check the disk's health, then run 'pbft provision --rejoin'"
+                            + " while the other replicas are healthy. This replica then catches up and"
                             + " quarantines the old journal in journal.aside");
         }
         for (JournalScan.Problem damage : found.problems()) {

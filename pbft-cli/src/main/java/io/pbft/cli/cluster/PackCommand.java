@@ -66,7 +66,8 @@ public final class PackCommand implements Callable<Integer> {
         Path marker = directory.packedMarker(id);
         if (Files.exists(marker)) {
             risks.confirm(List.of("Replica " + id + " was packed before. If it has ever run, it could contradict its"
-                    + " earlier votes when it starts from a new pack. After a lost disk, start it with --rejoin."));
+                    + " earlier votes when it starts from a new pack. After a lost disk, run"
+                    + " 'pbft provision --rejoin'."));
         }
         ReplicaPack.write(target, directory, cluster, id);
         // The directory may be read-only.

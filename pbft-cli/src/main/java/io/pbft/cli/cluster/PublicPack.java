@@ -50,7 +50,8 @@ public final class PublicPack {
         if (!hasUnusedKey(pack, directory)) {
             throw CliException.usage("Cannot unpack " + file + ": its key " + key(pack) + " was not generated in "
                     + directory + ", or was already used. Use the machine and --dir where 'pbft key generate'"
-                    + " printed that key. If the key is lost, replace the replica with 'pbft member replace'.");
+                    + " printed that key. After a lost disk, restore the key and run 'pbft provision --rejoin'."
+                    + " If the key is lost, replace the replica with 'pbft member replace'.");
         }
         // A missing passphrase must fail before the replica's directory exists, or the next start would skip the pack.
         KeyFiles.passphraseOf(new UnassignedKeyStore(directory).file(key(pack)));

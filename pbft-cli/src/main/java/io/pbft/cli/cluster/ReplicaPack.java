@@ -3,7 +3,6 @@ package io.pbft.cli.cluster;
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.ObjectMapper;
 import com.fasterxml.jackson.databind.node.ObjectNode;
-import io.pbft.cli.probe.StartGuard;
 import io.pbft.crypto.Bytes;
 import io.pbft.crypto.Ed25519;
 import io.pbft.crypto.KeyFiles;
@@ -11,7 +10,9 @@ import io.pbft.crypto.io.DurableFiles;
 import io.pbft.protocol.ClusterConfig;
 import io.pbft.protocol.wire.Addresses;
 import io.pbft.replica.server.ReplicaFolder;
+import io.pbft.replica.server.config.SharedFiles;
 import io.pbft.replica.server.files.RejoinMarker;
+import io.pbft.replica.server.net.ReplicaIdentity;
 import io.pbft.support.CliException;
 import io.pbft.support.text.Phrases;
 import java.io.IOException;
@@ -81,27 +82,19 @@ public final class ReplicaPack {
 
     /** Unpacks the replica into the cluster directory unless it already exists there, and returns its ID. */
     public static int unpackIfAbsent(Path file, ClusterDirectory directory) {
-        return unpackIfAbsent(file, directory, null, guard -> {});
+        return unpackIfAbsent(file, directory, null);
     }
 
-    /**
-     * Rejects the pack of a replica other than {@code expectedId}, if that is given.
-     *
-     * @param firstStartCheck runs before a private key is unpacked as new, because a copy of the pack may have been used
-     */
-    public static int unpackIfAbsent(
-            Path file, ClusterDirectory directory, @Nullable Integer expectedId, Consumer<StartGuard> firstStartCheck) {
+    /** Rejects the pack of a replica other than {@code expectedId}, if that is given. */
+    public static int unpackIfAbsent(Path file, ClusterDirectory directory, @Nullable Integer expectedId) {
         if (!Files.exists(file)) {
             throw CliException.usage("--pack: there is no " + file + " and no cluster in " + directory.path()
                     + ". Run 'pbft pack --dir D --id I' on the machine that created the cluster, and copy the"
-                    + " pack here. If this replica has run before, start it once with --rejoin");
+                    + " pack here. If this replica has run before, run 'pbft provision --rejoin'");
         }
         try {
             JsonNode pack = read(file);
-            int id = pack.get("replica").intValue();
-            if (expectedId != null && expectedId != id) {
-                throw CliException.usage("--id: the pack belongs to replica " + id + ", not " + expectedId);
-            }
+            int id = replicaId(pack, expectedId);
             if (directory.hasConfig() && Files.exists(directory.replicaDirectory(id))) {
                 return id;
             }
@@ -128,7 +121,6 @@ public final class ReplicaPack {
             Bytes key = privateKey(file, pack);
             boolean fresh = pack.path("neverStarted").asBoolean();
             if (fresh) {
-                firstStartCheck.accept(startGuard(file, pack, cluster));
                 ((ObjectNode) pack)
                         .put("neverStarted", false)
                         .put("privateKey", KeyFiles.storedPem(key, Optional.empty(), file.toString()));
@@ -168,8 +160,12 @@ public final class ReplicaPack {
         }
     }
 
-    private static StartGuard startGuard(Path file, JsonNode pack, ClusterConfig cluster) {
-        return new StartGuard(cluster, pack.get("replica").intValue(), privateKey(file, pack));
+    private static int replicaId(JsonNode pack, @Nullable Integer expectedId) {
+        int id = pack.get("replica").intValue();
+        if (expectedId != null && expectedId != id) {
+            throw CliException.usage("--id: the pack belongs to replica " + id + ", not " + expectedId);
+        }
+        return id;
     }
 
     private static Bytes privateKey(Path file, JsonNode pack) {
@@ -189,40 +185,62 @@ public final class ReplicaPack {
         }
     }
 
+    /** Runs before {@link #provision} writes anything, and returns the files that the replica adopts from its peers. */
+    public interface Review {
+        SharedFiles run(ClusterConfig cluster, int id, ReplicaFolder folder, Bytes privateKey);
+    }
+
     /**
-     * Unpacks a {@linkplain #reusableContent reusable} pack into a directory without a cluster, and returns the replica's ID.
+     * Prepares a replica, and returns its ID. A rejoin prefers the key and the {@code cluster.json} that the directory has.
      *
-     * @param firstStart whether the replica has never run. Otherwise it rejoins
-     * @param check runs before anything is written
+     * @param review is skipped for the first start from a pack that works only once, which shows that the replica is new
      */
-    public static int provision(Path file, ClusterDirectory directory, boolean firstStart, Consumer<StartGuard> check) {
+    public static int provision(
+            Path file, ClusterDirectory directory, @Nullable Integer expectedId, boolean firstStart, Review review) {
         try {
             JsonNode pack = read(file);
-            int id = pack.get("replica").intValue();
-            if (PublicPack.isPublicPack(pack) || pack.path("neverStarted").asBoolean()) {
-                throw CliException.usage("--pack: " + file + " needs no provisioning. Pass it to: pbft replica --pack");
-            }
-            if (directory.hasConfig() || Files.exists(directory.replicaDirectory(id))) {
+            int id = replicaId(pack, expectedId);
+            ReplicaFolder folder = ReplicaFolder.of(directory.path(), id);
+            boolean isSingleUse =
+                    PublicPack.isPublicPack(pack) || pack.path("neverStarted").asBoolean();
+            if (firstStart && (Files.exists(folder.path()) || (directory.hasConfig() && !isSingleUse))) {
                 throw CliException.usage("cannot provision replica " + id + " because " + directory.path()
                         + " already contains data. Nothing was changed. If the data is unusable, replace the volume"
                         + " and run: pbft provision --rejoin");
             }
+            if (firstStart && isSingleUse) {
+                return unpackIfAbsent(file, directory, id);
+            }
             ClusterConfig cluster = parseConfig(file, pack, "cluster");
             ClusterConfig first = pack.has("firstCluster") ? parseConfig(file, pack, "firstCluster") : cluster;
-            check.accept(startGuard(file, pack, cluster));
-            writeReplicaFiles(
-                    file,
-                    directory,
-                    cluster,
-                    id,
-                    pack,
-                    firstStart ? ReplicaFolder::markNew : replicaFolder -> new RejoinMarker(replicaFolder).set(),
-                    first);
+            if (directory.hasConfig()) {
+                requireCompatible(file, cluster, directory);
+                cluster = directory.readNewestConfig();
+                if (cluster.replica(id).isPresent()) {
+                    ((ObjectNode) pack).remove("joins");
+                }
+            }
+            Bytes key = PublicPack.isPublicPack(pack) || Files.exists(folder.key())
+                    ? restoredKey(cluster, id, folder)
+                    : privateKey(file, pack);
+            SharedFiles files = review.run(cluster, id, folder, key);
+            Consumer<ReplicaFolder> mark = firstStart ? ReplicaFolder::markNew : _ -> new RejoinMarker(folder).set();
+            writeReplicaFiles(file, directory, cluster, id, pack, mark.andThen(files::writeTo), first);
             return id;
         } catch (IOException e) {
             throw CliException.usage(
                     "cannot unpack " + file + " into " + directory.path() + ": " + Phrases.describeFileError(e), e);
         }
+    }
+
+    /** Returns the key in the directory of a replica that is to rejoin, provided that the configuration allows it. */
+    public static Bytes restoredKey(ClusterConfig cluster, int id, ReplicaFolder folder) {
+        if (Files.notExists(folder.key())) {
+            throw CliException.usage("cannot rejoin replica " + id + ", because there is no " + folder.key()
+                    + ". Restore that file from its backup. If the key is lost, use 'pbft member replace' instead");
+        }
+        ReplicaIdentity.requireKey(cluster, id, folder);
+        return KeyFiles.readPrivate(folder.key());
     }
 
     private static JsonNode read(Path file) throws IOException {
@@ -265,19 +283,25 @@ public final class ReplicaPack {
             ClusterConfig first)
             throws IOException {
         DurableFiles.createDirectories(directory.path());
-        if (PublicPack.isPublicPack(pack)) {
-            PublicPack.installKey(pack, directory.path(), directory.replicaDirectory(id));
-        } else {
-            DurableFiles.createPrivateDirectory(directory.replicaDirectory(id));
-            KeyFiles.writePrivate(ReplicaFolder.of(directory.path(), id).key(), privateKey(file, pack));
+        ReplicaFolder folder = ReplicaFolder.of(directory.path(), id);
+        if (!Files.exists(folder.path())) {
+            DurableFiles.createPrivateDirectory(folder.path());
+        }
+        // For a rejoin, the operator may have restored some of the files.
+        if (!Files.exists(folder.key())) {
+            if (PublicPack.isPublicPack(pack)) {
+                PublicPack.installKey(pack, directory.path(), folder.path());
+            } else {
+                KeyFiles.writePrivate(folder.key(), privateKey(file, pack));
+            }
         }
         if (pack.has("joins")) {
-            ReplicaFolder.of(directory.path(), id).markJoining(pack.get("joins").asText());
+            folder.markJoining(pack.get("joins").asText());
         }
-        if (first.administrators().exist()) {
-            ReplicaFolder.of(directory.path(), id).keepFirstCluster(first);
+        if (first.administrators().exist() && !Files.exists(folder.firstCluster())) {
+            folder.keepFirstCluster(first);
         }
-        mark.accept(ReplicaFolder.of(directory.path(), id));
+        mark.accept(folder);
         if (!directory.hasConfig()) {
             // A service manager may start several replicas of this directory at the same time.
             DurableFiles.replace(directory.configFile(), cluster.toJson().getBytes(StandardCharsets.UTF_8));

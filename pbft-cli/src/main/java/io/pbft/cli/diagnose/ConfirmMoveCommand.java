@@ -29,7 +29,7 @@ import picocli.CommandLine.Spec;
         description = {
             "Let a stopped replica start from a data directory that you moved to a different disk or machine.",
             "Run this at the new location, as the replica's user. Never use it for a directory from a backup, which"
-                    + " needs 'pbft replica --rejoin'."
+                    + " needs 'pbft provision --rejoin'."
         },
         footer = {"Examples:", "  pbft confirm-move D/replica-2"})
 public final class ConfirmMoveCommand implements Callable<Integer> {

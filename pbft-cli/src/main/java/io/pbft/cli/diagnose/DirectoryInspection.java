@@ -14,6 +14,7 @@ import io.pbft.protocol.message.CheckpointCertificate;
 import io.pbft.protocol.validation.VerifierContext;
 import io.pbft.replica.journal.JournalContents;
 import io.pbft.replica.server.ReplicaFolder;
+import io.pbft.replica.server.files.CopyDetector;
 import io.pbft.replica.server.files.DirectoryMarkers;
 import io.pbft.replica.server.files.RejoinMarker;
 import io.pbft.replica.server.net.ReplicaIdentity;
@@ -116,6 +117,23 @@ public record DirectoryInspection(
      */
     public static void requireKey(ClusterConfig cluster, int id, ReplicaFolder folder) {
         ReplicaIdentity.requireKey(folder.newest(cluster), id, folder);
+    }
+
+    /**
+     * Returns whether the replica has run in this directory, and nothing there calls for a rejoin.
+     *
+     * @throws io.pbft.checkpoint.StorageFailure if the replica is running or the directory cannot be read
+     */
+    public static boolean hasIntactOriginalJournal(ClusterConfig cluster, int id, ReplicaFolder folder) {
+        if (!SegmentJournal.exists(folder.path())) {
+            return false;
+        }
+        DirectoryInspection found = of(cluster, id, folder);
+        return (!found.promisesLost() || found.isConfigMismatch(id, folder))
+                && !found.journal().unreadable()
+                && !found.rejoining()
+                && !DirectoryMarkers.awaitsFirstStart(folder)
+                && !new CopyDetector(folder).isCopy();
     }
 
     /** Returns whether an intact journal only looks corrupt, because {@code cluster.json} was edited since the last start. */

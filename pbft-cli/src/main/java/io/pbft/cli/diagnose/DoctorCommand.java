@@ -275,12 +275,12 @@ public final class DoctorCommand implements Callable<Integer> {
                         + cluster.quorum().faulty()
                         + " in total, including unreadable or copied ones and those of rejoining replicas,"
                         + " do not rejoin, because acknowledged"
-                        + " writes could be lost. Otherwise, start these replicas once, one at a time, while all"
+                        + " writes could be lost. Otherwise, rejoin these replicas one at a time, while all"
                         + " their peers are running: "
                         + replicas.stream()
-                                .map(id -> "pbft replica --dir " + directory.path() + " --id " + id + " --rejoin")
+                                .map(id -> "pbft provision --dir " + directory.path() + " --id " + id + " --rejoin")
                                 .collect(Collectors.joining("; "))
-                        + "." + Diagnosis.SERVICE_HINT);
+                        + ". Then start each one as usual.");
     }
 
     private static Finding copiedFinding(ClusterDirectory directory, ClusterConfig cluster, int id, boolean tooMany) {

@@ -192,7 +192,7 @@ public final class InspectCommand implements Callable<Integer> {
                 found.state().entries());
         found.corruptions().forEach(damage -> printLine(out, "DAMAGE    %s", damage));
         if (found.promisesLost()) {
-            printLine(out, "Journaled votes may be lost, so the replica starts only with --rejoin.");
+            printLine(out, "Journaled votes may be lost, so the replica starts only after 'pbft provision --rejoin'.");
         } else if (found.journal().unreadable()) {
             printLine(out, "The replica cannot start. Treat its journal as lost only if the error persists.");
         } else if (!found.corruptions().isEmpty()) {

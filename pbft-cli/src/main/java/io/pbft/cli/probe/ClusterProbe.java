@@ -7,7 +7,6 @@ import io.pbft.protocol.ClusterConfig;
 import io.pbft.protocol.NodeId;
 import io.pbft.protocol.Sealer;
 import io.pbft.protocol.codec.Codec;
-import io.pbft.protocol.membership.LearnerIds;
 import io.pbft.protocol.message.client.Request;
 import io.pbft.replica.server.status.ProbeResult;
 import io.pbft.support.cluster.ClientKey;
@@ -80,10 +79,7 @@ public final class ClusterProbe {
         try (TransportThreads threads = new TransportThreads("status", 1)) {
             try {
                 for (ClusterConfig.ReplicaInfo replica : cluster.replicas()) {
-                    // A replica's own key can query only its peers.
-                    if (client.id() != LearnerIds.clientId(replica.id())) {
-                        queries.add(new ReplicaQuery(cluster, client, replica.id(), threads));
-                    }
+                    queries.add(new ReplicaQuery(cluster, client, replica.id(), threads));
                 }
                 queries.forEach(query -> query.start(first.apply(query.replicaId())));
                 List<ProbeResult> seen = awaitResults(queries, timeout);

@@ -5,7 +5,6 @@ import io.pbft.crypto.Ed25519;
 import io.pbft.protocol.ClusterConfig;
 import io.pbft.protocol.MalformedMessage;
 import io.pbft.protocol.NodeId;
-import io.pbft.protocol.membership.LearnerIds;
 import io.pbft.protocol.proof.EraProofChain;
 import io.pbft.replica.server.status.ProbeResult;
 import io.pbft.replica.server.status.StatusCodec;
@@ -68,9 +67,7 @@ final class ReplicaQuery implements FrameHandler, AutoCloseable {
         this.knownConfig = cluster;
         NodeId self = NodeId.client(client.id());
         TransportConfig config = TransportConfig.clientOfOne(replica, replica.publicKey(), self, client.privateKey());
-        // With this greeting, a replica's key does not replace the connection of a running replica.
-        Bytes greeting = LearnerIds.isLearner(client.id()) ? TransportConfig.PROOFS_ONLY_PREFIX : Bytes.EMPTY;
-        this.transport = new Transport(config.withGreeting(greeting), this, threads);
+        this.transport = new Transport(config, this, threads);
     }
 
     int replicaId() {

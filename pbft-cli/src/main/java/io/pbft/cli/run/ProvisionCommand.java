@@ -1,14 +1,20 @@
 package io.pbft.cli.run;
 
 import io.pbft.cli.cluster.ClusterDirOption;
+import io.pbft.cli.cluster.ClusterDirectory;
 import io.pbft.cli.cluster.ReplicaPack;
-import io.pbft.cli.probe.StartGuard;
 import io.pbft.cli.support.RiskOptions;
+import io.pbft.crypto.Bytes;
+import io.pbft.protocol.ClusterConfig;
+import io.pbft.replica.server.ReplicaFolder;
+import io.pbft.replica.server.config.SharedFiles;
+import io.pbft.replica.server.files.RejoinMarker;
+import io.pbft.replica.server.status.StartGuard;
 import io.pbft.support.Exit;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.concurrent.Callable;
-import java.util.function.Consumer;
+import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Model.CommandSpec;
@@ -24,13 +30,15 @@ import picocli.CommandLine.Spec;
 @Command(
         name = "provision",
         description = {
-            "Prepare the empty volume of a replica in a container.",
-            "Run it in the container, where the replica waits for it. Existing data is never overwritten."
+            "Prepare a stopped replica to rejoin, or unpack a new replica for an application or a container.",
+            "Run it as the replica's user, and then start the replica as usual. In a container, the replica waits for"
+                    + " this command."
         },
         footer = {
             "Examples:",
-            "  pbft provision --first-start     once per replica of a new cluster",
-            "  pbft provision --rejoin          after a volume was lost"
+            "  pbft provision --dir D --id 2 --rejoin",
+            "  pbft provision --dir D --pack replica-2.pack --rejoin",
+            "  pbft provision --first-start     once in each container of a new cluster"
         })
 public final class ProvisionCommand implements Callable<Integer> {
     @Spec
@@ -42,8 +50,14 @@ public final class ProvisionCommand implements Callable<Integer> {
     @Mixin
     private RiskOptions risks;
 
-    @Option(names = "--pack", required = true, paramLabel = "FILE", description = "The replica's pack.")
-    private Path pack;
+    @Option(names = "--id", paramLabel = "I", description = "The ID of the replica to rejoin. Not needed with --pack.")
+    private @Nullable Integer chosenId;
+
+    @Option(
+            names = "--pack",
+            paramLabel = "FILE",
+            description = "The replica's pack. A rejoin needs it only if D lacks cluster.json or the replica's key.")
+    private @Nullable Path pack;
 
     @Option(
             names = "--first-start",
@@ -53,7 +67,8 @@ public final class ProvisionCommand implements Callable<Integer> {
 
     @Option(
             names = "--rejoin",
-            description = "Recover a replica that lost its volume. Never rejoin more than f replicas at a time.")
+            description = "Recover a replica whose journal is lost, corrupt or an old copy. This cannot be withdrawn."
+                    + " Never rejoin more than f replicas at a time.")
     private boolean rejoin;
 
     @Override
@@ -61,7 +76,20 @@ public final class ProvisionCommand implements Callable<Integer> {
         if (firstStart == rejoin) {
             throw new ParameterException(spec.commandLine(), "specify either --first-start or --rejoin");
         }
-        int id = ReplicaPack.provision(pack, dir.clusterDirectory(), firstStart, this::askPeers);
+        ClusterDirectory directory = dir.clusterDirectory();
+        int id;
+        if (pack != null) {
+            id = ReplicaPack.provision(pack, directory, chosenId, firstStart, this::review);
+        } else if (rejoin && chosenId != null) {
+            id = chosenId;
+            ReplicaFolder folder = ReplicaFolder.of(directory.path(), id);
+            ClusterConfig cluster = directory.readNewestConfig();
+            SharedFiles files = review(cluster, id, folder, ReplicaPack.restoredKey(cluster, id, folder));
+            new RejoinMarker(folder).set();
+            files.writeTo(folder);
+        } else {
+            throw new ParameterException(spec.commandLine(), rejoin ? "specify --id or --pack" : "specify --pack");
+        }
         spec.commandLine()
                 .getOut()
                 .println(
@@ -69,12 +97,11 @@ public final class ProvisionCommand implements Callable<Integer> {
         return Exit.OK;
     }
 
-    private void askPeers(StartGuard guard) {
-        Consumer<String> confirm = risk -> risks.confirm(List.of(risk));
-        if (firstStart) {
-            guard.checkFirstStart(confirm);
-        } else {
-            guard.checkRejoin(confirm, risks::note);
+    private SharedFiles review(ClusterConfig cluster, int id, ReplicaFolder folder, Bytes privateKey) {
+        if (rejoin) {
+            return new RejoinReview(risks::confirm, risks::note).run(cluster, id, folder, privateKey);
         }
+        new StartGuard(cluster, id, privateKey).checkFirstStart(risk -> risks.confirm(List.of(risk)));
+        return SharedFiles.NONE;
     }
 }

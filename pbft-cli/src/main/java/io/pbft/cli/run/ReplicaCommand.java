@@ -4,7 +4,6 @@ import io.pbft.checkpoint.StorageFailure;
 import io.pbft.cli.cluster.ClusterDirOption;
 import io.pbft.cli.cluster.ClusterDirectory;
 import io.pbft.cli.cluster.ReplicaPack;
-import io.pbft.cli.probe.StartGuard;
 import io.pbft.cli.service.ServiceOptions;
 import io.pbft.cli.support.HostPort;
 import io.pbft.cli.support.LogSetup;
@@ -61,7 +60,6 @@ import picocli.CommandLine.Spec;
         footer = {
             "Examples:",
             "  pbft replica --dir my-cluster --id 2",
-            "  pbft replica --dir my-cluster --id 2 --rejoin     after its disk was lost",
             "  pbft replica --dir my-bank --id 2 --service /usr/local/lib/pbft",
             "  pbft replica --dir /var/lib/pbft --pack replica-2.pack \\",
             "      --listen 0.0.0.0 --admin 0.0.0.0:9700",
@@ -114,9 +112,8 @@ public final class ReplicaCommand implements Callable<Integer> {
 
     @Option(
             names = "--rejoin",
-            description = "Recover a replica that lost its disk or journal. The replica catches up from its peers"
-                    + " and votes only on sequence numbers that it cannot have voted on before. Never rejoin"
-                    + " more than f replicas at a time.")
+            description = "Recover a replica that lost its disk or journal, like 'pbft provision --rejoin' followed"
+                    + " by a start. Never rejoin more than f replicas at a time.")
     private boolean rejoin;
 
     @Option(
@@ -168,7 +165,7 @@ public final class ReplicaCommand implements Callable<Integer> {
     public Integer call() throws Exception {
         if (rejoin && supervised) {
             risks.confirmStart("With --rejoin in a service definition, every restart counts as a lost disk, and a"
-                    + " restart of more than f replicas stops the cluster. Pass --rejoin once, without --supervised.");
+                    + " restart of more than f replicas stops the cluster. Use 'pbft provision --rejoin'.");
         }
         // This is not a refusal, because the container manifests need a public address for their health checks.
         adminAddress
@@ -190,15 +187,16 @@ public final class ReplicaCommand implements Callable<Integer> {
         }
         int id = named;
         ClusterConfig cluster = directory.readNewestConfig();
-        int port = ReplicaFolder.of(directory.path(), id)
-                .joinsAt()
+        ReplicaFolder folder = ReplicaFolder.of(directory.path(), id);
+        int port = folder.joinsAt()
                 .map(InetSocketAddress::getPort)
                 .or(() -> cluster.replica(id).map(ClusterConfig.ReplicaInfo::port))
                 .orElseThrow(() -> CliException.usage("--id: there is no replica " + id + " in "
                         + directory.configFile() + "; expected " + ClusterDirectory.formatReplicaIds(cluster)));
-        Path key = ReplicaFolder.of(directory.path(), id).key();
-        if (rejoin && Files.exists(key)) {
-            new StartGuard(cluster, id, KeyFiles.readPrivate(key)).checkRejoin(risks::confirmStart, LOG::warn);
+        if (rejoin && Files.exists(folder.key())) {
+            new RejoinReview(all -> risks.confirmStart(String.join(" ", all)), LOG::warn)
+                    .run(cluster, id, folder, KeyFiles.readPrivate(folder.key()))
+                    .writeTo(folder);
         }
         StateMachine machine = serviceOptions.load(BuiltInServices.of(cluster));
         Optional<Corruption> corruption =
@@ -251,12 +249,7 @@ public final class ReplicaCommand implements Callable<Integer> {
     }
 
     private int unpack(Path file, ClusterDirectory directory) throws IOException {
-        int id = ReplicaPack.unpackIfAbsent(file, directory, chosenId, guard -> {
-            if (!rejoin) {
-                // This is only a note, because a healthy replica may start later than its peers.
-                guard.checkFirstStart(LOG::warn);
-            }
-        });
+        int id = ReplicaPack.unpackIfAbsent(file, directory, chosenId);
         ReplicaPack.checkMatches(file, directory, risks::confirmStart, LOG::warn);
         return id;
     }

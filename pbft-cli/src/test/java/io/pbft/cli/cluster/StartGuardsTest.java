@@ -1,7 +1,10 @@
 package io.pbft.cli.cluster;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.pbft.checkpoint.StorageFailure;
+import io.pbft.checkpoint.journal.SegmentJournal;
 import io.pbft.cli.ClusterFixture;
 import io.pbft.cli.CommandRun;
 import io.pbft.cli.Eventually;
@@ -20,7 +23,9 @@ import io.pbft.support.cluster.ClientKey;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.nio.file.StandardCopyOption;
 import java.time.Duration;
+import java.util.List;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.AutoClose;
 import org.junit.jupiter.api.BeforeEach;
@@ -53,7 +58,7 @@ class StartGuardsTest {
     }
 
     @Test
-    void firstStartAfterALostVolumeIsRefused() {
+    void firstStartAfterALostVolumeIsRefused() throws IOException {
         start(ServerOptions.DEFAULT, 0, 1, 3);
         ClusterFixture.run("put", "--dir", all.path(), "key", "value");
         Eventually.holds("both peers have seen the votes of replica 3", () -> countWitnesses() == 2);
@@ -70,6 +75,81 @@ class StartGuardsTest {
 
         assertThat(provision("volume", "--rejoin").err()).isEmpty();
         assertThat(ReplicaFolder.of(temp.resolve("volume"), 3).rejoining()).exists();
+
+        ReplicaFolder copy = restoreKey("copy");
+        copy.markNew();
+        assertRefusedWhenEmbedded("copy", "has already run");
+        // A directory of pbft restore has a journal instead of the marker.
+        ReplicaFolder restored = restoreKey("restored");
+        restored.keepFirstCluster(cluster);
+        SegmentJournal.open(restored.path(), Runnable::run, _ -> {}).close();
+        assertRefusedWhenEmbedded("restored", "has already run");
+
+        replicas.stopAll();
+        assertRefusedWhenEmbedded("copy", "lacks votes that its peers have");
+        assertThat(rejoin(temp.resolve("restored"), "--id=3").err()).isEmpty();
+    }
+
+    @Test
+    void rejoinOfAnIntactOriginalJournalIsARisk() throws IOException {
+        start(ServerOptions.DEFAULT, 3);
+        assertThat(rejoin(all.path(), "--id=3").err()).contains("is in use");
+        replicas.stop(3);
+
+        ReplicaFolder folder = ReplicaFolder.of(all.path(), 3);
+        for (CommandRun refused : List.of(rejoin(all.path(), "--id=3"), replica(all.path(), "--id=3", "--rejoin"))) {
+            assertThat(refused.err())
+                    .contains("intact and original", "snapshot", "must still rejoin", "--accept-risks");
+        }
+        assertThat(folder.rejoining()).doesNotExist();
+
+        DirectoryMarkers.setJournalIncomplete(folder, true);
+        assertThat(replica(all.path(), "--id=3", "--rejoin").err()).contains(PASSED);
+        DirectoryMarkers.setJournalIncomplete(folder, false);
+        assertThat(rejoin(all.path(), "--id=3", "--accept-risks").exit()).isZero();
+        assertThat(folder.rejoining()).exists();
+    }
+
+    /** After a change of the clients, the current {@code cluster.json} differs from the initial file, which the peers compare. */
+    @Test
+    void restoredKeyRejoinsWithTheFilesThatTwoPeersAgreeOn() throws IOException {
+        start(ServerOptions.DEFAULT, 0, 1, 2);
+        ClusterFixture.run("client", "add", "--dir", all.path());
+        ReplicaFolder lost = restoreKey("host");
+        Path lie = ReplicaFolder.of(all.path(), 0).firstCluster();
+        Files.copy(all.configFile(), lie, StandardCopyOption.REPLACE_EXISTING);
+
+        replicas.stop(2);
+        assertThat(rejoin(temp.resolve("host"), "--id=3").exit()).isZero();
+        assertThat(lost.firstCluster()).doesNotExist();
+
+        start(ServerOptions.DEFAULT, 2);
+        assertThat(rejoin(temp.resolve("host"), "--id=3").exit()).isZero();
+        assertThat(lost.firstCluster()).hasContent(cluster.toJson());
+        replicas.start(temp.resolve("host"), 3, new KvStateMachine());
+        Eventually.holds("replica 3 has rejoined", () -> DirectoryMarkers.hasRejoined(lost, 0));
+    }
+
+    @Test
+    void publicPackRejoinsOnlyWithItsRestoredKey() throws IOException {
+        Path file = temp.resolve("public.pack");
+        PublicPack.write(file, cluster, cluster.replicas().get(3));
+        ClusterDirectory host = new ClusterDirectory(temp.resolve("host"));
+        assertThat(rejoin(host.path(), "--pack=" + file).err()).contains("Restore that file", "member replace");
+        assertThat(host.path()).doesNotExist();
+
+        ReplicaFolder folder = restoreKey("host");
+        Files.delete(host.configFile());
+        Path ownKey = Files.move(folder.key(), temp.resolve("own.pem"));
+        Files.copy(ReplicaFolder.of(all.path(), 2).key(), folder.key());
+        assertThat(rejoin(host.path(), "--pack=" + file).err()).contains("not the private key of replica 3");
+        assertThat(folder.rejoining()).doesNotExist();
+
+        Files.move(ownKey, folder.key(), StandardCopyOption.REPLACE_EXISTING);
+        assertThat(rejoin(host.path(), "--pack=" + file).err()).isEmpty();
+        assertThat(DirectoryMarkers.hasNeverStarted(folder)).isFalse();
+        assertThat(replicas.start(host.path(), 3, new KvStateMachine()).status().state())
+                .isEqualTo("REJOINING");
     }
 
     @Test
@@ -80,8 +160,9 @@ class StartGuardsTest {
 
         start(ServerOptions.DEFAULT, 1);
         awaitConnection(1);
-        assertThat(replica(temp.resolve("host"), "--pack=" + pack).err()).contains("has already run");
-        assertThat(temp.resolve("host")).doesNotExist();
+        CommandRun refused = CommandRun.of("replica", "--dir", temp.resolve("host"), "--pack", pack);
+        assertThat(refused.err()).contains("has already run");
+        assertThat(refused.exit()).isEqualTo(Exit.USAGE);
         assertThat(replica(temp.resolve("host"), "--pack=" + pack, "--rejoin").err())
                 .contains(PASSED);
     }
@@ -98,7 +179,8 @@ class StartGuardsTest {
         replicas.awaitAll("all replicas have executed the request", status -> status.lastExecuted() > 0);
         assertThat(provision("late", "--first-start").err()).contains("already executed requests", "--accept-risks");
         assertThat(temp.resolve("late")).doesNotExist();
-        assertThat(replica(temp.resolve("host"), "--pack=" + pack).err()).contains(PASSED);
+        start(ServerOptions.DEFAULT, 3);
+        assertThat(ReplicaFolder.of(all.path(), 3).rejoining()).doesNotExist();
     }
 
     @Test
@@ -119,6 +201,26 @@ class StartGuardsTest {
         for (int id : ids) {
             replicas.startWith(cluster, all.path(), id, new KvStateMachine(), options);
         }
+    }
+
+    /** Creates a cluster directory that has only the current {@code cluster.json} and the key of replica 3. */
+    private ReplicaFolder restoreKey(String name) throws IOException {
+        ReplicaFolder folder = ReplicaFolder.of(temp.resolve(name), 3);
+        Files.createDirectories(folder.path());
+        Files.copy(all.configFile(), temp.resolve(name).resolve("cluster.json"));
+        Files.copy(ReplicaFolder.of(all.path(), 3).key(), folder.key());
+        return folder;
+    }
+
+    private void assertRefusedWhenEmbedded(String name, String reason) {
+        assertThatThrownBy(() -> replicas.start(temp.resolve(name), 3, new KvStateMachine()))
+                .isInstanceOf(StorageFailure.class)
+                .hasMessageContainingAll(reason, "pbft provision --rejoin");
+    }
+
+    private static CommandRun rejoin(Path dir, String... options) {
+        return CommandRun.of(Stream.concat(Stream.of("provision", "--rejoin", "--dir=" + dir), Stream.of(options))
+                .toArray());
     }
 
     private void awaitConnection(int peer) {

@@ -11,6 +11,7 @@ import io.pbft.protocol.BuiltInService;
 import io.pbft.protocol.ClusterConfig;
 import io.pbft.protocol.membership.ClusterIds;
 import io.pbft.replica.server.ReplicaFolder;
+import io.pbft.replica.server.config.SharedFiles;
 import io.pbft.replica.server.files.DirectoryMarkers;
 import io.pbft.support.Exit;
 import java.io.IOException;
@@ -138,7 +139,8 @@ class ContainerFilesTest {
 
     /** Omits the command's query of the peers, whose host names exist only in a deployment. */
     private static int provisionOffline(Path volume, Path pack, boolean firstStart) {
-        return ReplicaPack.provision(pack, new ClusterDirectory(volume), firstStart, guard -> {});
+        return ReplicaPack.provision(
+                pack, new ClusterDirectory(volume), null, firstStart, (_, _, _, _) -> SharedFiles.NONE);
     }
 
     private static CommandRun provision(Path volume, Path pack, String mode) {

@@ -162,13 +162,13 @@ class CopiedDirectoryTest {
                 .close();
         restoreFromFileBackup();
         assertThat(CommandRun.of("doctor", "--dir", dir).out())
-                .contains("once with --rejoin")
+                .contains("pbft provision --id")
                 .doesNotContain("_LOST]");
 
         Directories.delete(dir.resolve("replica-1/journal"));
         assertThat(CommandRun.of("doctor", "--dir", dir).out())
                 .contains("[TOO_MANY_JOURNALS_LOST]", "[DATA_DIRECTORY_COPIED]", "[1, 2]", "pbft confirm-move")
-                .doesNotContain("once with --rejoin", "[JOURNAL_LOST]", "No acknowledged");
+                .doesNotContain("pbft provision --id", "[JOURNAL_LOST]", "No acknowledged");
     }
 
     @Test

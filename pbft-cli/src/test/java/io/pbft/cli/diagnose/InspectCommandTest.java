@@ -120,7 +120,7 @@ class InspectCommandTest {
         CommandRun start = CommandRun.of("replica", "--dir", dir, "--id", 1);
         assertThat(start.exit()).isEqualTo(2);
         assertThat(start.err())
-                .contains("there is no journal in", "replica 1 is not marked as new", "start it once with --rejoin");
+                .contains("there is no journal in", "replica 1 is not marked as new", "pbft provision --rejoin");
     }
 
     @Test

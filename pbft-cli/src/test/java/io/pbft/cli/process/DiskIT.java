@@ -295,7 +295,7 @@ class DiskIT {
         assertThat(found.get("damages").get(0).asText()).contains(segment.toString());
         assertThat(cluster.refused(1).err()).contains(segment.toString(), "--rejoin");
         CommandRun text = CommandRun.of("inspect", "--dir", cluster.dir, "--id", 1);
-        assertThat(text.out()).contains("DAMAGE", "replica starts only with --rejoin");
+        assertThat(text.out()).contains("DAMAGE", "replica starts only after 'pbft provision --rejoin'");
 
         CommandRun one = CommandRun.of("doctor", "--dir", cluster.dir);
         assertThat(one.out()).contains("Replicas [1] have lost journal entries", "--id 1 --rejoin");

@@ -99,6 +99,6 @@ public final class JournalRecovery {
                         + problem.description()
                         + "; its promises may be lost, so this replica must not vote from it. If you have downgraded"
                         + " pbft, the journal may be intact, so first install the newer release again. Otherwise check"
-                        + " the disk's health, then start the replica once with --rejoin, while its peers are healthy");
+                        + " the disk's health, then run 'pbft provision --rejoin' while its peers are healthy");
     }
 }

@@ -26,6 +26,7 @@ import io.pbft.replica.server.net.ReplicaIdentity;
 import io.pbft.replica.server.runtime.EraHandoff;
 import io.pbft.replica.server.runtime.EraServer;
 import io.pbft.replica.server.runtime.ProofMerger;
+import io.pbft.replica.server.status.StartGuard;
 import io.pbft.transport.DaemonThreads;
 import java.io.IOException;
 import java.net.InetSocketAddress;
@@ -90,14 +91,16 @@ public final class ReplicaServer implements AutoCloseable {
     }
 
     /**
-     * Starts replica {@code id}. The replica is listening when this method returns.
+     * Starts replica {@code id}. The replica is listening when this method returns. A first start queries the peers, and waits
+     * up to six seconds if several of them neither respond nor refuse the connection.
      *
      * @param folder the replica's data directory, which contains its key; see {@link ReplicaFolder}
      * @throws ConfigException if the replica is not in the configuration, or its directory or key is invalid. If it
      *     can run a user's service, also if Java lacks the options {@code -XX:+UnlockDiagnosticVMOptions
      *     -XX:-ReduceAllocationMerges} outside a test, or has {@linkplain ServerOptions#acceptedJava changed its release}
      * @throws KeyFiles.KeyFileException if the key file is unreadable or insecure
-     * @throws StorageFailure if stored data is missing or corrupt, or the data directory is a copy
+     * @throws StorageFailure if stored data is missing or corrupt, or the data directory is a copy, or it is new
+     *     although the peers report that the replica has run
      * @throws io.pbft.transport.TransportException if the replica cannot listen on its address
      */
     public static ReplicaServer start(
@@ -120,6 +123,9 @@ public final class ReplicaServer implements AutoCloseable {
         ClusterConfig newest = ReusedReplicaId.skipFormerMember(stored, id, folder);
         ReplicaIdentity.address(newest, id, folder);
         DirectoryMarkers.requireDirectory(folder);
+        if (!options.rejoin()) {
+            StartGuard.checkIfFirstStart(newest, id, folder, LOG::warn);
+        }
         ServiceIdentity.of(stateMachine).checkAndStore(folder);
         PinnedServices.of(stateMachine).ifPresent(PinnedServices::claim);
         PinnedServices.of(stateMachine).ifPresent(jars -> jars.keepJarsIn(folder.keptJars()));

@@ -206,6 +206,6 @@ public final class LostVoteDetector {
                 "the journal is missing votes of this replica: its peers have " + evidence
                         + ", which is not in the journal. Either an old copy of its data directory was"
                         + " restored, or another process uses its key. Stop any such process, then"
-                        + " start this replica once with --rejoin");
+                        + " run 'pbft provision --rejoin'");
     }
 }

@@ -119,7 +119,7 @@ public record RepairStore(ReplicaFolder folder) {
         } catch (IOException | MalformedMessage e) {
             throw new StorageFailure(
                     "cannot read the accepted repair " + file + " (" + e.getMessage()
-                            + "). Delete the file, and start the replica once with --rejoin",
+                            + "). Delete the file, and run 'pbft provision --rejoin --accept-risks'",
                     e);
         }
     }

@@ -63,16 +63,16 @@ public final class StartupRecovery {
         } else if (DirectoryMarkers.isJournalIncomplete(directory)) {
             throw StorageFailure.damaged(
                     Part.JOURNAL,
-                    "replica " + id + " halted earlier because the journal in " + directory.path()
+                    "replica " + id + " stopped earlier because the journal in " + directory.path()
                             + " lacks votes that its peers have, so it could vote twice. Stop any other process"
-                            + " that uses its key, then start it once with --rejoin");
+                            + " that uses its key, then run 'pbft provision --rejoin'");
         }
         if (!storage.hasJournal(directory) && !DirectoryMarkers.hasNeverStarted(directory) && !rejoinMarker.isSet()) {
             throw StorageFailure.damaged(
                     Part.JOURNAL,
                     "there is no journal in " + directory.path() + ", and replica " + id
                             + " is not marked as new, so it may have lost its votes. If its disk was"
-                            + " lost and its peers are healthy, start it once with --rejoin. To create"
+                            + " lost and its peers are healthy, run 'pbft provision --rejoin'. To create"
                             + " a new cluster, run: pbft init");
         }
         if (copyDetector.isCopy()) {

@@ -51,8 +51,8 @@ public final class CopyDetector {
 
     /** Returns the two ways to start replica {@code id} from a copy, in a cluster that tolerates {@code faulty}. */
     public String remedy(int id, int faulty) {
-        return "If the directory was restored from a backup, or if you are unsure, start replica " + id
-                + " once with --rejoin. Rejoin at most f = " + faulty + " replicas, and if more were restored, follow"
+        return "If the directory was restored from a backup, or if you are unsure, run 'pbft provision --id " + id
+                + " --rejoin'. Rejoin at most f = " + faulty + " replicas, and if more were restored, follow"
                 + " docs/how-to/back-up-and-restore.md instead. If the directory was moved while the replica was"
                 + " stopped, and the original has not run since, run: pbft confirm-move " + folder.path();
     }

@@ -1,5 +1,6 @@
 package io.pbft.replica.server.files;
 
+import io.pbft.checkpoint.journal.SegmentJournal;
 import io.pbft.protocol.ConfigException;
 import io.pbft.replica.server.ReplicaFolder;
 import java.nio.file.Files;
@@ -12,6 +13,14 @@ public final class DirectoryMarkers {
     /** Returns whether the replica has never started. */
     public static boolean hasNeverStarted(ReplicaFolder folder) {
         return Files.exists(folder.neverStartedMarker());
+    }
+
+    /** Also recognizes a directory of {@code pbft restore}, which has a journal but none of the files that every start writes. */
+    public static boolean awaitsFirstStart(ReplicaFolder folder) {
+        return hasNeverStarted(folder)
+                || (Files.notExists(folder.terms())
+                        && Files.notExists(folder.lastCluster())
+                        && SegmentJournal.exists(folder.path()));
     }
 
     /** Records that the replica has started. */

@@ -86,7 +86,8 @@ public final class ReplicaIdentity {
                     "",
                     "this is not the private key of replica " + id
                             + ": its public key is not the one in the cluster's configuration; use a"
-                            + " data directory and a configuration from the same cluster");
+                            + " data directory and a configuration from the same cluster. If the key was rotated,"
+                            + " use the current cluster.json");
         }
         return privateKey;
     }

@@ -8,6 +8,7 @@ import io.pbft.protocol.ClusterConfig;
 import io.pbft.protocol.Link;
 import io.pbft.protocol.NodeId;
 import io.pbft.protocol.Quorum;
+import io.pbft.protocol.membership.LearnerIds;
 import io.pbft.protocol.membership.ServiceReport;
 import io.pbft.protocol.membership.Succession;
 import io.pbft.protocol.proof.EraProofChain;
@@ -20,6 +21,7 @@ import io.pbft.replica.server.ReplicaStatus;
 import io.pbft.replica.server.config.BuildVersion;
 import io.pbft.replica.server.config.ExecutionParametersFile;
 import io.pbft.replica.server.config.ServiceIdentity;
+import io.pbft.replica.server.config.SharedFiles;
 import io.pbft.replica.server.disk.CommitHorizon;
 import io.pbft.replica.server.disk.EvidenceStore;
 import io.pbft.replica.server.files.DirectoryMarkers;
@@ -293,15 +295,21 @@ public final class ClusterMonitor implements AutoCloseable {
 
     private void sendStatus(InboundConnection to, long nonce) {
         try {
-            Optional<OutcomeComparison.Fingerprints> fingerprints =
-                    to.peer().isReplica() ? divergence.fingerprintsFor(to.peer().index()) : Optional.empty();
-            Bytes response = fingerprints.isPresent()
-                    ? StatusCodec.encodeResponse(nonce, healthReport(), fingerprints.get())
-                    : StatusCodec.encodeResponse(nonce, healthReport());
-            to.respond(Lane.PRIORITY, response);
+            to.respond(Lane.PRIORITY, statusFor(to.peer(), nonce));
         } catch (IOException | RuntimeException e) {
             LOG.warn("replica {}: cannot report its status to {}", self, to.peer(), e);
         }
+    }
+
+    private Bytes statusFor(NodeId requester, long nonce) throws IOException {
+        if (requester.isClient() && LearnerIds.isLearner(requester.index())) {
+            return StatusCodec.encodeResponse(nonce, healthReport(), SharedFiles.read(new ReplicaFolder(directory)));
+        }
+        Optional<OutcomeComparison.Fingerprints> fingerprints =
+                requester.isReplica() ? divergence.fingerprintsFor(requester.index()) : Optional.empty();
+        return fingerprints.isPresent()
+                ? StatusCodec.encodeResponse(nonce, healthReport(), fingerprints.get())
+                : StatusCodec.encodeResponse(nonce, healthReport());
     }
 
     private static long readRegistryActivationSeq(ReplicaFolder folder) {

@@ -11,6 +11,7 @@ import com.fasterxml.jackson.databind.deser.std.StringDeserializer;
 import com.fasterxml.jackson.databind.module.SimpleModule;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import io.pbft.crypto.Bytes;
+import io.pbft.replica.server.config.SharedFiles;
 import io.pbft.replica.server.status.OutcomeComparison.Fingerprints;
 import java.io.IOException;
 import java.nio.ByteBuffer;
@@ -27,8 +28,9 @@ import org.jspecify.annotations.Nullable;
  * response   65, the request's nonce i64, {@link HealthReport} as JSON in UTF-8
  * </pre>
  *
- * <p>After a divergence of outcomes, the JSON for a peer also has the field {@code fingerprints}. It is not part of the
- * report, because the admin endpoint publishes the reports of peers.
+ * <p>After a divergence of outcomes, the JSON for a peer also has the field {@code fingerprints}, and that for a {@link
+ * PeerSurvey} always has {@code files}. They are not part of the report, because the admin endpoint publishes the
+ * reports of peers.
  */
 public final class StatusCodec {
     private static final byte REQUEST_CODE = 64;
@@ -55,9 +57,11 @@ public final class StatusCodec {
     }
 
     /** A decoded response. */
-    public record Response(long nonce, HealthReport report) {}
+    public record Response(long nonce, HealthReport report, Optional<SharedFiles> files) {}
 
     private record PeerFields(@Nullable Fingerprints fingerprints) {}
+
+    private record SurveyFields(@Nullable SharedFiles files) {}
 
     private StatusCodec() {}
 
@@ -86,8 +90,17 @@ public final class StatusCodec {
     }
 
     static Bytes encodeResponse(long nonce, HealthReport report, Fingerprints fingerprints) throws IOException {
+        return encodeWithField(nonce, report, "fingerprints", fingerprints);
+    }
+
+    static Bytes encodeResponse(long nonce, HealthReport report, SharedFiles files) throws IOException {
+        return encodeWithField(nonce, report, "files", files);
+    }
+
+    private static Bytes encodeWithField(long nonce, HealthReport report, String name, Object value)
+            throws IOException {
         ObjectNode document = JSON.valueToTree(report);
-        document.putPOJO("fingerprints", fingerprints);
+        document.putPOJO(name, value);
         return encodeFrame(RESPONSE_CODE, nonce, JSON.writeValueAsBytes(document));
     }
 
@@ -109,9 +122,11 @@ public final class StatusCodec {
         try {
             byte[] all = frame.toByteArray();
             HealthReport report = JSON.readValue(all, HEADER_BYTES, all.length - HEADER_BYTES, HealthReport.class);
-            return report != null && report.isComplete()
-                    ? Optional.of(new Response(ByteBuffer.wrap(all).getLong(1), report))
-                    : Optional.empty();
+            if (report == null || !report.isComplete()) {
+                return Optional.empty();
+            }
+            SurveyFields survey = JSON.readValue(all, HEADER_BYTES, all.length - HEADER_BYTES, SurveyFields.class);
+            return Optional.of(new Response(nonce(frame), report, Optional.ofNullable(survey.files())));
         } catch (IOException e) {
             return Optional.empty();
         }
