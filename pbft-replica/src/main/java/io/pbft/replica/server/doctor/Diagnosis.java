@@ -84,6 +84,7 @@ public final class Diagnosis {
             return List.copyOf(diagnosis.findings);
         }
         diagnosis.findings.addAll(AvailabilityChecks.checkStuckReplicas(cluster.quorum(), all));
+        diagnosis.checkRejoins();
         diagnosis.checkQuorum();
         boolean statesDiffer = DivergenceChecks.isReported(cluster.quorum(), diagnosis.runningReplicas);
         diagnosis.findings.addAll(MarginChecks.of(cluster.quorum(), margin, diagnosis.runningReplicas, statesDiffer));
@@ -298,6 +299,28 @@ public final class Diagnosis {
                         + " systemctl disable --now pbft@" + id);
     }
 
+    private List<Integer> rejoiningIds() {
+        return runningReplicas.stream()
+                .filter(probe -> status(probe).state().equals("REJOINING") && !isRepairPending(probe))
+                .map(ProbeResult::id)
+                .toList();
+    }
+
+    /** A faulty replica can feign a rejoin, so the remedy first tests whether the cluster has really stopped. */
+    private void checkRejoins() {
+        List<Integer> rejoining = rejoiningIds();
+        if (rejoining.size() > quorum.faulty()) {
+            addFinding(
+                    quorum.replicas() - rejoining.size() < quorum.quorum(),
+                    Kind.TOO_MANY_REJOINS.summary(),
+                    "The cluster tolerates " + quorum.faulty() + ", but " + nameReplicas(rejoining)
+                            + " report one. A rejoin ends only after a quorum of other replicas has voted.",
+                    "Start any stopped replica normally, and try a write. If it fails and this finding remains, neither"
+                            + " waiting nor a restart helps. Keep all data directories, and continue in a new cluster:"
+                            + " see \"Choose a recovery procedure\" in the manual.");
+        }
+    }
+
     static boolean isRepairPending(ProbeResult probe) {
         return status(probe).state().equals("REJOINING")
                 && status(probe).events().getOrDefault(CoreEvent.REPAIR.name(), 0L) > 0;
@@ -345,11 +368,11 @@ public final class Diagnosis {
                                     + " acknowledged a batch that it drops.",
                     "Apply the same repair with the same approvals to the other replicas, and restart them. If"
                             + " you have done so, search the logs for REPAIR.");
-        } else if (status.state().equals("REJOINING")) {
+        } else if (status.state().equals("REJOINING") && rejoiningIds().size() <= quorum.faulty()) {
             addFinding(
                     false,
                     Kind.REJOINING.summary(probe.id()),
-                    "It was started with --rejoin and is waiting for a later checkpoint.",
+                    "It reports that it is waiting for a later checkpoint.",
                     "Wait; this takes a few seconds if its peers are healthy." + STOP_HINT);
         }
         checkDisk(probe, status);
@@ -415,8 +438,8 @@ public final class Diagnosis {
                                     .map(damage -> "; " + damage)
                                     .collect(Collectors.joining())
                             + ".",
-                    "Replace the disk, one replica at a time. The replica must then rejoin with its key and"
-                            + " several files of a peer. See \"Recover from a lost disk or journal\" in the manual.");
+                    "Replace the disk, one replica at a time. The replica must then rejoin with its key."
+                            + " See \"Recover from a lost disk or journal\" in the manual.");
         }
     }
 

@@ -31,6 +31,7 @@ public record Finding(String code, boolean blocks, String what, String how, Stri
         NO_QUORUM("The cluster has no quorum and cannot accept writes."),
         STATES_DIFFER("The replicas have different states, so the cluster has stalled or soon will."),
         TOO_MANY_JOURNALS_LOST("More replicas have lost their journals than the cluster tolerates."),
+        TOO_MANY_REJOINS("More replicas report a rejoin than the cluster tolerates."),
         NO_FAULT_MARGIN("The loss of one more replica would stop the cluster."),
         PROBES_TIMED_OUT("All probes timed out. A service or a disk may be stuck, or this machine may be overloaded."),
         REPLICA_UNREACHABLE("Replica I is unreachable."),

@@ -259,6 +259,20 @@ class DiagnosisTest {
     }
 
     @Test
+    void moreThanFRejoinsReplaceTheAdviceToWait() {
+        seen.set(3, sighting(3, "REJOINING", 3, 0));
+        seen.set(2, with(2, "REJOINING", Map.of("REPAIR", 1L), List.of()));
+        assertThat(health().findings()).extracting(Finding::code).doesNotContain("TOO_MANY_REJOINS");
+
+        seen.set(2, sighting(2, "REJOINING", 3, 0));
+        Finding first = health().findings().getFirst();
+        assertThat(first.code()).isEqualTo("TOO_MANY_REJOINS");
+        assertThat(first.blocks()).isTrue();
+        assertThat(first.how()).contains("replicas 2 and 3");
+        assertThat(health().findings()).extracting(Finding::code).doesNotContain("REJOINING");
+    }
+
+    @Test
     void configurationMismatchBlamesTheReplicaThatSeveralPeersReport() {
         seen.replaceAll(one -> {
             Map<Integer, List<String>> others = one.id() == 2

@@ -428,6 +428,7 @@ class FindingTest {
                     case REPLICA_NOT_CONTRIBUTING -> after(() -> each(2, id -> observes(id, Result.MISSING)), 3);
                     case REPLICA_DISAGREES -> after(() -> each(2, id -> observes(id, Result.DIFFERED)), 3);
                     case REJOINING -> after(() -> says(3, "'state':'REJOINING'"), 3);
+                    case TOO_MANY_REJOINS -> after(() -> each(2, id -> says(id, "'state':'REJOINING'")));
                     case REPAIR_PENDING -> after(() -> says(3, "'state':'REJOINING','events':{'REPAIR':1}"), 3);
                     case DISK_SPACE_LOW -> after(() -> hasFreeBytes(3, 1_000), 3);
                     case COPY_ON_WRITE -> after(() -> reports(3, 0, "zfs"), 3);
