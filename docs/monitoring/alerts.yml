@@ -133,7 +133,7 @@ groups:
         labels: {severity: ticket}
         annotations:
           summary: "{{ $labels.instance }} found corrupt data on its disk."
-          todo: "Replace the disk, restore the replica's key, and start the replica once with --rejoin."
+          todo: "Replace the disk, restore the replica's key, and run pbft provision --rejoin."
       - alert: PbftReplicaLies
         expr: max without (alertname, severity) (pbft_events_total{event="EQUIVOCATION"} > 0)
         labels: {severity: page}
