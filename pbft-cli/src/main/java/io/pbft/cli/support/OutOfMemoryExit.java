@@ -42,8 +42,7 @@ public final class OutOfMemoryExit extends TurboFilter {
         }
         Thread.setDefaultUncaughtExceptionHandler((thread, error) -> {
             exit.inspect(error);
-            System.err.print("Exception in thread \"" + thread.getName() + "\" ");
-            error.printStackTrace(System.err);
+            System.err.println("Exception in thread \"" + thread.getName() + "\" " + StackTraces.of(error));
         });
     }
 
@@ -64,6 +63,7 @@ public final class OutOfMemoryExit extends TurboFilter {
     }
 
     /** Allocates nothing. A limit on threads causes the same error, but pools survive it by starting a thread later. */
+    @SuppressWarnings("StaticAssignmentOfThrowable") // The error is only logged.
     private void inspect(@Nullable Object logged) {
         Object next = logged;
         for (int i = 0; i < CAUSES_MAX && next instanceof Throwable error && !isFromJar(error); i++) {

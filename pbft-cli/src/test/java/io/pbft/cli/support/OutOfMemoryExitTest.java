@@ -3,7 +3,7 @@ package io.pbft.cli.support;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import ch.qos.logback.classic.Level;
-import io.netty.channel.DefaultEventLoop;
+import io.pbft.transport.PeriodicTask;
 import java.nio.ByteBuffer;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
@@ -41,7 +41,7 @@ class OutOfMemoryExitTest {
         private static void fail(String how) {
             switch (how) {
                 case "full heap" -> new Thread(Server::fillHeap).start();
-                case "event loop" -> new DefaultEventLoop().execute(() -> ByteBuffer.allocateDirect(1 << 30));
+                case "direct memory" -> new PeriodicTask("A timer", () -> ByteBuffer.allocateDirect(1 << 30)).run();
                 case "debug line" -> debug(new CompletionException(new OutOfMemoryError("Java heap space")));
                 default -> {
                     debug(new OutOfMemoryError("unable to create native thread: possibly out of memory"));
@@ -62,7 +62,7 @@ class OutOfMemoryExitTest {
     }
 
     @ParameterizedTest
-    @CsvSource({"full heap, 1, ''", "event loop, 1, closed", "debug line, 1, larger -Xmx", "thread limit, 0, ''"})
+    @CsvSource({"full heap, 1, ''", "direct memory, 1, closed", "debug line, 1, larger -Xmx", "thread limit, 0, ''"})
     void serverExitsAfterItRanOutOfMemory(String failure, int exit, String output) throws Exception {
         String java = Path.of(System.getProperty("java.home"), "bin", "java").toString();
         Process server = new ProcessBuilder(
