@@ -3,6 +3,8 @@ package io.pbft.transport;
 import io.netty.channel.Channel;
 import io.netty.channel.ChannelFuture;
 import io.netty.channel.ChannelHandlerContext;
+import io.netty.channel.FixedRecvByteBufAllocator;
+import io.netty.channel.RecvByteBufAllocator;
 import java.net.InetSocketAddress;
 import java.util.ArrayList;
 import java.util.Comparator;
@@ -30,14 +32,30 @@ public final class BufferLimit {
     private static final Logger LOG = LoggerFactory.getLogger(BufferLimit.class);
 
     /** The memory that a connection typically needs without reporting it, such as the state of its protocol. */
-    private static final int CONNECTION_BYTES = 16 << 10;
+    public static final int CONNECTION_BYTES = 16 << 10;
+
+    /** The objects of a queued write, which for a small message are far larger than its content. */
+    public static final int WRITE_BYTES = 320;
+
+    private static final int READ_BYTES = 8 << 10;
 
     private final long bytesMax;
     private final Set<Account> accounts = new HashSet<>();
     private long totalBytes;
 
+    /** The bytes of the connections that this limit is closing, until their handlers have freed them. */
+    private long closingBytes;
+
     public BufferLimit(long bytesMax) {
         this.bytesMax = bytesMax;
+    }
+
+    /**
+     * Returns an allocator with which an event loop reads each connection once per pass, and little at a time. A closed
+     * connection frees its input only after that pass, in which Netty's default would read up to 1 MiB from every socket.
+     */
+    public static RecvByteBufAllocator smallReads() {
+        return new FixedRecvByteBufAllocator(READ_BYTES).maxMessagesPerRead(1);
     }
 
     /** Returns the account of a new connection. Its bytes are released when the connection closes. */
@@ -134,11 +152,26 @@ public final class BufferLimit {
                     usage.bytes,
                     bytesMax);
             remove(largest);
+            countUntilFreed(largest.channel, largest.bytes);
             removed.add(largest);
             usage.bytes -= largest.bytes;
             owners.add(usage);
         }
         return removed;
+    }
+
+    /** Netty notifies the handlers in a task that it queues when the channel closes. */
+    private void countUntilFreed(Channel channel, long bytes) {
+        addClosingBytes(bytes);
+        channel.closeFuture().addListener(closed -> channel.eventLoop().execute(() -> addClosingBytes(-bytes)));
+    }
+
+    private synchronized void addClosingBytes(long change) {
+        closingBytes += change;
+    }
+
+    private synchronized boolean isFreeing() {
+        return closingBytes > bytesMax / 8;
     }
 
     /** The connections of one owner. */
@@ -165,6 +198,14 @@ public final class BufferLimit {
             return BufferLimit.this.isOpen(this);
         }
 
+        /**
+         * Returns whether closed connections still occupy much memory. The caller should then let the event loops run
+         * their queued tasks before it builds a response, because the limit has already given that memory away.
+         */
+        public boolean shouldYield() {
+            return isFreeing();
+        }
+
         /** Counts further bytes, or releases bytes if the number is negative. */
         public void add(long change) {
             if (change != 0) {
@@ -174,8 +215,9 @@ public final class BufferLimit {
 
         /** Counts the bytes of a write until it succeeds or fails. */
         public ChannelFuture addUntilDone(int size, ChannelFuture write) {
-            add(size);
-            return write.addListener(done -> add(-size));
+            long bytes = (long) WRITE_BYTES + size;
+            add(bytes);
+            return write.addListener(done -> add(-bytes));
         }
     }
 }

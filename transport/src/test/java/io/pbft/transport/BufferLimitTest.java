@@ -24,6 +24,26 @@ class BufferLimitTest {
     }
 
     @Test
+    void otherConnectionsYieldUntilAClosedOneHasFreedItsMemory() {
+        EmbeddedChannel large = new EmbeddedChannel();
+        limit.openAccount(large, () -> closed.add("large")).add(80);
+        BufferLimit.Account small = open("key", "small");
+        assertThat(small.shouldYield()).isFalse();
+        small.add(30);
+        assertThat(small.shouldYield()).isTrue();
+        large.close();
+        large.runPendingTasks();
+        assertThat(small.shouldYield()).isFalse();
+    }
+
+    @Test
+    void smallWritesCountWithTheirObjects() {
+        EmbeddedChannel channel = new EmbeddedChannel();
+        limit.openAccount(channel, () -> closed.add("stalled")).addUntilDone(1, channel.newPromise());
+        assertThat(closed).containsExactly("stalled");
+    }
+
+    @Test
     void connectionsOfTheFullestKeyAreClosedUntilTheTotalFits() {
         open("faulty", "first").add(20);
         open("faulty", "second").add(25);
