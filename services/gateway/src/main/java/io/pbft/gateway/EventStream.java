@@ -19,6 +19,7 @@ import java.time.Instant;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Future;
+import java.util.concurrent.Semaphore;
 import java.util.concurrent.TimeUnit;
 import java.util.function.BooleanSupplier;
 
@@ -28,6 +29,14 @@ import java.util.function.BooleanSupplier;
  */
 final class EventStream implements Follower<Emitted> {
     private static final long HEARTBEAT_NANOS = TimeUnit.SECONDS.toNanos(5);
+
+    /** A write ends with the event that reaches this size, so that a stalled stream holds little of a large batch. */
+    private static final int WRITE_BYTES = 32 << 10;
+
+    private static final int EVENT_OVERHEAD_BYTES = 100;
+
+    /** All streams can receive an event at once, and the budget counts their texts only when they are written. */
+    private static final Semaphore FORMATTERS = new Semaphore(2, true);
 
     private final Exchange exchange;
     private final Payloads.Style style;
@@ -96,6 +105,32 @@ final class EventStream implements Follower<Emitted> {
 
     @Override
     public void onEvents(List<Emitted> events) {
+        int start = 0;
+        long bytes = 0;
+        for (int end = 1; end <= events.size(); end++) {
+            Emitted event = events.get(end - 1);
+            bytes += (long) EVENT_OVERHEAD_BYTES
+                    + event.key().size()
+                    + event.body().size();
+            if (bytes >= WRITE_BYTES || end == events.size()) {
+                write(events.subList(start, end)).join();
+                start = end;
+                bytes = 0;
+            }
+        }
+    }
+
+    private CompletableFuture<Void> write(List<Emitted> events) {
+        FORMATTERS.acquireUninterruptibly();
+        try {
+            return exchange.finished.isDone() ? exchange.finished : exchange.sendEvents(format(events), false);
+        } finally {
+            exchange.awaitEventLoop();
+            FORMATTERS.release();
+        }
+    }
+
+    private String format(List<Emitted> events) {
         StringBuilder text = new StringBuilder();
         for (Emitted event : events) {
             ObjectNode document = Json.object()
@@ -109,7 +144,7 @@ final class EventStream implements Follower<Emitted> {
             Payloads.put(document, "body", event.body(), style);
             text.append("id: " + event.place() + "\ndata: " + Payloads.toLine(document) + "\n\n");
         }
-        exchange.sendEvents(text.toString(), false).join();
+        return text.toString();
     }
 
     /**

@@ -269,6 +269,11 @@ final class Exchange {
         });
     }
 
+    /** Waits until the writes that this thread has requested are done or count against the budget. */
+    void awaitEventLoop() {
+        onEventLoop(reached -> reached.complete(null)).join();
+    }
+
     private static ByteBuf encode(String text) {
         return Unpooled.wrappedBuffer(text.getBytes(StandardCharsets.UTF_8));
     }

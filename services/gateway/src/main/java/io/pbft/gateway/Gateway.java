@@ -6,7 +6,6 @@ import io.netty.channel.ChannelFuture;
 import io.netty.channel.ChannelInitializer;
 import io.netty.channel.ChannelOption;
 import io.netty.channel.EventLoopGroup;
-import io.netty.channel.FixedRecvByteBufAllocator;
 import io.netty.channel.MultiThreadIoEventLoopGroup;
 import io.netty.channel.group.ChannelGroup;
 import io.netty.channel.group.DefaultChannelGroup;
@@ -20,6 +19,7 @@ import io.pbft.support.cluster.KnownEras;
 import io.pbft.transport.BufferLimit;
 import io.pbft.transport.ConnectionTasks;
 import io.pbft.transport.DaemonThreads;
+import io.pbft.transport.HeapShares;
 import java.io.IOException;
 import java.lang.management.ManagementFactory;
 import java.net.InetSocketAddress;
@@ -34,17 +34,17 @@ import javax.net.ssl.SSLContext;
 
 /** Starts and stops the parts of an HTTP gateway. */
 public final class Gateway implements AutoCloseable {
-    private static final long HEAP_BYTES = Runtime.getRuntime().maxMemory();
+    private static final HeapShares SHARES =
+            HeapShares.divide(Runtime.getRuntime().maxMemory(), 28, 12, 25, 25);
+
+    /** Waiting operations, waiting queries and unsent results each have this part of the share for calls. */
+    private static final long CALL_BYTES = SHARES.callBytes() / 3;
+
     static final int CONNECTIONS_MAX = connectionsMax();
     private static final int WORKERS = Math.max(2, Runtime.getRuntime().availableProcessors());
 
-    /** Leaves each connection 16 KiB of the budget, in addition to the state of its socket and of TLS. */
-    private static final int HEAP_BYTES_PER_CONNECTION = 64 << 10;
-
-    private static final int READ_BYTES_MAX = 8 << 10;
-
-    /** The index needs about 140 bytes for a key, so it fills just over a quarter of the heap. */
-    private static final int HEAP_BYTES_PER_KEY = 512;
+    /** The memory of an idempotency key in the index. */
+    private static final int KEY_BYTES = 140;
 
     private static final Duration CLOSE_TIMEOUT = Duration.ofSeconds(1);
 
@@ -83,18 +83,20 @@ public final class Gateway implements AutoCloseable {
 
     /** @throws IOException if the address cannot be bound */
     public Gateway(ClientConfig cluster, Access access, Settings settings) throws IOException {
-        this(cluster, access, settings, new BufferLimit(HEAP_BYTES / 4));
+        this(cluster, access, settings, new BufferLimit(SHARES.connectionBytes()));
     }
 
     /** @param buffers the limit for the requests and unsent responses of all connections */
     public Gateway(ClientConfig cluster, Access access, Settings settings, BufferLimit buffers) throws IOException {
         budget = new Budget(buffers);
-        int sentBytesMax = (int) Math.min(cluster.outstandingBytesMax(), HEAP_BYTES / 8);
+        int sentBytesMax = (int) Math.min(cluster.outstandingBytesMax(), CALL_BYTES);
         ClientConfig config = cluster.withOutstandingMax(
                         Math.max(cluster.outstandingMax(), CONNECTIONS_MAX), sentBytesMax)
+                .withReceiveBytesMax(
+                        Math.clamp(SHARES.watchBytes(), ClientConfig.RECEIVE_BYTES_MIN, cluster.receiveBytesMax()))
                 .withWhenFull(ClientConfig.WhenFull.FAIL_FAST)
                 .withCloseTimeout(CLOSE_TIMEOUT);
-        int keysMax = (int) Math.min(Integer.MAX_VALUE, HEAP_BYTES / HEAP_BYTES_PER_KEY);
+        int keysMax = (int) Math.min(Integer.MAX_VALUE, SHARES.dataBytes() / KEY_BYTES);
         // Only the configuration of era 0 names the predecessor.
         Optional<Predecessor> predecessor =
                 KnownEras.loadBeside(settings.configFile(), config.cluster()).configs().stream()
@@ -112,7 +114,8 @@ public final class Gateway implements AutoCloseable {
                 System::currentTimeMillis);
         eras = new EraProofs(config, operations.client(), settings.configFile(), settings.data());
         Monitoring monitoring = new Monitoring(operations);
-        routes = new Routes(access, operations, eras, monitoring, workers, config.deadline());
+        routes = new Routes(
+                access, operations, eras, monitoring, workers, new ResultMemory(CALL_BYTES), config.deadline());
         loop = new MultiThreadIoEventLoopGroup(1, DaemonThreads.factory("gateway-net"), NioIoHandler.newFactory());
         connections = new DefaultChannelGroup(loop.next());
         monitoring.addGauge("connections", connections::size, "Open HTTP connections");
@@ -120,7 +123,7 @@ public final class Gateway implements AutoCloseable {
                 .group(loop)
                 .channel(NioServerSocketChannel.class)
                 .childOption(ChannelOption.ALLOW_HALF_CLOSURE, true)
-                .childOption(ChannelOption.RECVBUF_ALLOCATOR, new FixedRecvByteBufAllocator(READ_BYTES_MAX))
+                .childOption(ChannelOption.RECVBUF_ALLOCATOR, BufferLimit.smallReads())
                 .childHandler(new ChannelInitializer<SocketChannel>() {
                     @Override
                     protected void initChannel(SocketChannel channel) {
@@ -138,7 +141,7 @@ public final class Gateway implements AutoCloseable {
 
     /** Reserves file descriptors, because the gateway stops if it cannot create a file for its keys. */
     private static int connectionsMax() {
-        long byHeap = Math.max(1_024, Math.min(16_384, HEAP_BYTES / HEAP_BYTES_PER_CONNECTION));
+        long byHeap = Math.clamp(SHARES.connectionBytes() / BufferLimit.CONNECTION_BYTES, 1_024, 16_384);
         return ManagementFactory.getOperatingSystemMXBean() instanceof UnixOperatingSystemMXBean unix
                 ? (int) Math.min(byHeap, unix.getMaxFileDescriptorCount() / 4 * 3)
                 : (int) byHeap;

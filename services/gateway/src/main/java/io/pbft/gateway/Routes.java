@@ -58,6 +58,7 @@ public final class Routes {
     private final EraProofs eras;
     private final Monitoring monitoring;
     private final ThreadPoolExecutor workers;
+    private final ResultMemory results;
     private final Duration timeout;
     private final Set<Exchange> active = ConcurrentHashMap.newKeySet();
     private final Set<Exchange> streams = ConcurrentHashMap.newKeySet();
@@ -68,12 +69,14 @@ public final class Routes {
             EraProofs eras,
             Monitoring monitoring,
             ThreadPoolExecutor workers,
+            ResultMemory results,
             Duration timeout) {
         this.access = access;
         this.operations = operations;
         this.eras = eras;
         this.monitoring = monitoring;
         this.workers = workers;
+        this.results = results;
         this.timeout = timeout;
         monitoring.addGauge("streams", streams::size, "Open event streams");
     }
@@ -223,6 +226,7 @@ public final class Routes {
     private CompletableFuture<Answer> send(Exchange exchange, List<String> key, Bytes operation, boolean ordered) {
         return key.isEmpty()
                 ? Answer.send(operations.client(), operation, ordered)
+                        .thenApply(answer -> results.hold(exchange, answer))
                 : limitWait(exchange, operations.submit(key, operation));
     }
 
@@ -233,7 +237,7 @@ public final class Routes {
         Future<?> timer =
                 exchange.eventLoop().schedule(() -> expired.complete(IN_PROGRESS), millis, TimeUnit.MILLISECONDS);
         var unused = exchange.finished.thenRun(() -> timer.cancel(false));
-        return outcome.applyToEither(expired, first -> first);
+        return outcome.applyToEither(expired, first -> results.hold(exchange, first));
     }
 
     /** A web page cannot send either content type without the server's consent. */
