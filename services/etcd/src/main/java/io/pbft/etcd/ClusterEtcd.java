@@ -73,9 +73,20 @@ public final class ClusterEtcd implements Etcd, AutoCloseable {
     /** Starts a front end whose response headers have a member ID, or an ID derived from the client's if it is 0. */
     public static ClusterEtcd start(
             ClientConfig config, ScheduledExecutorService loop, Options options, long memberId) {
-        Driver driver = new Driver(config, loop, options, memberId);
+        return start(config, loop, options, memberId, Runtime.getRuntime().maxMemory());
+    }
+
+    /** Starts a front end that divides only {@code memoryBytes} of the heap, for an application that needs the rest. */
+    public static ClusterEtcd start(
+            ClientConfig config, ScheduledExecutorService loop, Options options, long memberId, long memoryBytes) {
+        Driver driver = new Driver(config, loop, options, memberId, Driver.divide(memoryBytes));
         driver.start();
         return new ClusterEtcd(driver);
+    }
+
+    /** Returns the part of its memory that a front end leaves for the connections of a server. */
+    public static long connectionBytes(long memoryBytes) {
+        return Driver.divide(memoryBytes).connectionBytes();
     }
 
     /**

@@ -24,6 +24,7 @@ import io.pbft.protocol.ClusterConfig;
 import io.pbft.protocol.Emitted;
 import io.pbft.protocol.Place;
 import io.pbft.protocol.service.Service;
+import io.pbft.transport.HeapShares;
 import java.security.SecureRandom;
 import java.time.Duration;
 import java.time.Instant;
@@ -68,8 +69,14 @@ final class Driver {
 
     private static final int REQUEST_OVERHEAD_BYTES = 256;
 
-    private static final long RESPONSE_MEMORY_BYTES = 512 << 20;
-    private static final long EVENT_BUFFER_BYTES = 16 << 20;
+    // A larger heap brings no benefit beyond these sizes.
+    private static final long MEMORY_BYTES_MAX = 4L << 30;
+    private static final long RESPONSE_BYTES_MAX = 512 << 20;
+    private static final long EVENT_BYTES_MAX = 16 << 20;
+
+    /** The client's limit must fit all commands in flight, or it would reject heartbeats. */
+    private static final int SENT_BYTES_MIN = 4 << 20;
+
     private static final long WATCH_WINDOW_BYTES = 1 << 20;
 
     private final PbftClient client;
@@ -99,7 +106,12 @@ final class Driver {
     private boolean hasWatched;
     private long scheduledFlushMillis = Long.MIN_VALUE;
 
-    Driver(ClientConfig config, ScheduledExecutorService loop, ClusterEtcd.Options options, long memberId) {
+    Driver(
+            ClientConfig config,
+            ScheduledExecutorService loop,
+            ClusterEtcd.Options options,
+            long memberId,
+            HeapShares shares) {
         long clusterId = (config.cluster().clusterId().toBytes().getLong(0) >>> 2) + 1;
         FrontEnd.Settings settings = new FrontEnd.Settings(
                 clusterId,
@@ -108,14 +120,26 @@ final class Driver {
                 options.progressInterval().toMillis(),
                 options.autoCompactionRevisions(),
                 options.autoCompactionAge().toMillis(),
-                Math.min(RESPONSE_MEMORY_BYTES, Runtime.getRuntime().maxMemory() / 3),
-                EVENT_BUFFER_BYTES,
-                WATCH_WINDOW_BYTES);
+                Math.min(RESPONSE_BYTES_MAX, shares.dataBytes() / 6 * 5),
+                Math.min(EVENT_BYTES_MAX, shares.dataBytes() / 6),
+                WATCH_WINDOW_BYTES,
+                shares.watchBytes(),
+                shares.callBytes());
         this.loop = loop;
         this.core = new FrontEnd(settings, this::send);
         this.header = core.header();
-        this.client =
-                PbftClient.connect(config.withCallbacks(Runnable::run).withWhenFull(ClientConfig.WhenFull.FAIL_FAST));
+        // The client holds copies of some of the calls, and the results that the core has yet to read.
+        int sentBytes = (int) Math.min(config.outstandingBytesMax(), Math.max(SENT_BYTES_MIN, shares.callBytes() / 2));
+        this.client = PbftClient.connect(config.withCallbacks(Runnable::run)
+                .withOutstandingMax(config.outstandingMax(), sentBytes)
+                .withReceiveBytesMax(
+                        Math.clamp(shares.callBytes(), ClientConfig.RECEIVE_BYTES_MIN, config.receiveBytesMax()))
+                .withWhenFull(ClientConfig.WhenFull.FAIL_FAST));
+    }
+
+    /** The share for connections fits the largest response as JSON; see {@code ResponseMemory}. */
+    static HeapShares divide(long memoryBytes) {
+        return HeapShares.divide(Math.min(memoryBytes, MEMORY_BYTES_MAX), 40, 10, 10, 25);
     }
 
     void start() {

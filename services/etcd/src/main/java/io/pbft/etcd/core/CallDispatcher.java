@@ -18,6 +18,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
+import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -49,8 +50,8 @@ final class CallDispatcher {
     /** A call weighs its size, which limits its work on the replicas, but at least this much for each of its operations. */
     private static final int OP_WEIGHT = WEIGHT_MAX / EtcdLimits.CALLS_MAX;
 
-    /** New requests are rejected while this many bytes are queued. Each call counts at least its overhead. */
-    private static final long QUEUED_BYTES_MAX = 64 << 20;
+    /** Larger calls leave a quarter of the memory to small calls, so that they cannot end watches and locks. */
+    private static final int SMALL_CALL_BYTES_MAX = 4 << 10;
 
     private static final int CALL_OVERHEAD_BYTES = 512;
 
@@ -73,6 +74,7 @@ final class CallDispatcher {
 
     private final Effects effects;
     private final long frontEndId;
+    private final long admittedBytesMax;
     private final Map<Long, Callback<List<Result>>> inFlight = new TreeMap<>();
     private final CallQueue writes = new CallQueue(Mode.ORDERED, EtcdLimits.CALLS_MAX);
     private final CallQueue reads = new CallQueue(Mode.FAST, EtcdLimits.CALLS_MAX);
@@ -88,12 +90,14 @@ final class CallDispatcher {
     private final CallQueue probes = new CallQueue(Mode.FAST, 1);
     private final List<CallQueue> callQueues =
             List.of(renewals, heartbeats, probes, writes, reads, historyReads, uploads);
+    private long admittedBytes;
     private long lastCommandId;
     private long nowMillis;
 
-    CallDispatcher(Effects effects, long frontEndId) {
+    CallDispatcher(Effects effects, long frontEndId, long admittedBytesMax) {
         this.effects = effects;
         this.frontEndId = frontEndId;
+        this.admittedBytesMax = admittedBytesMax;
     }
 
     void setTime(long millis) {
@@ -109,13 +113,23 @@ final class CallDispatcher {
         Bytes encoded = CallCodec.encode(call);
         if (encoded.size() > Upload.PARTS_MAX * EtcdLimits.COMMAND_BYTES_MAX) {
             callback.fail(new EtcdException(EtcdError.REQUEST_TOO_LARGE));
-        } else if (writes.queuedBytes + reads.queuedBytes + uploads.queuedBytes > QUEUED_BYTES_MAX) {
+            return;
+        }
+        CallQueue lane = encoded.size() > EtcdLimits.COMMAND_BYTES_MAX ? uploads : call.isReadOnly() ? reads : writes;
+        int ops = call instanceof Call.Txn txn ? Requests.countOps(txn.request()) : 1;
+        admit(
+                CALL_OVERHEAD_BYTES + encoded.size(),
+                callback,
+                admitted -> lane.add(new QueuedCall(encoded, ops, nowMillis, admitted), false));
+    }
+
+    /** Starts a request and counts its memory until its callback runs, or rejects it if the memory for calls is full. */
+    <T> void admit(long bytes, Callback<T> callback, Consumer<Callback<T>> request) {
+        if (admittedBytes > (bytes > SMALL_CALL_BYTES_MAX ? admittedBytesMax / 4 * 3 : admittedBytesMax)) {
             callback.fail(new EtcdException(EtcdError.TOO_MANY_REQUESTS));
-        } else if (encoded.size() > EtcdLimits.COMMAND_BYTES_MAX) {
-            uploads.add(encoded, callback);
         } else {
-            int ops = call instanceof Call.Txn txn ? Requests.countOps(txn.request()) : 1;
-            (call.isReadOnly() ? reads : writes).add(new QueuedCall(encoded, ops, nowMillis, callback), false);
+            admittedBytes += bytes;
+            request.accept(callback.after(() -> admittedBytes -= bytes));
         }
     }
 

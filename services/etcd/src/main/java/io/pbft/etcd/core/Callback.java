@@ -27,6 +27,19 @@ public interface Callback<T> {
         };
     }
 
+    /** Returns a callback that runs an action before it forwards either outcome to this callback. */
+    default Callback<T> after(Runnable action) {
+        return of(
+                value -> {
+                    action.run();
+                    succeed(value);
+                },
+                error -> {
+                    action.run();
+                    fail(error);
+                });
+    }
+
     /** Returns a callback for an intermediate step, which forwards a failure to this callback. */
     default <S> Callback<S> forStep(Consumer<S> step) {
         return of(step, this::fail);

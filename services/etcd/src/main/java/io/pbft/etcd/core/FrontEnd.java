@@ -39,6 +39,8 @@ public final class FrontEnd {
      * @param responseMemoryBytes the memory for all responses that are being assembled
      * @param eventBufferBytes the memory for recent events
      * @param watchWindowBytes the unacknowledged responses of one watch stream
+     * @param watchBytes the memory for watchers and for the waiting requests of watch streams
+     * @param callBytes the memory for the requests that wait for the cluster
      */
     public record Settings(
             long clusterId,
@@ -49,7 +51,9 @@ public final class FrontEnd {
             long retainedMillis,
             long responseMemoryBytes,
             long eventBufferBytes,
-            long watchWindowBytes) {}
+            long watchWindowBytes,
+            long watchBytes,
+            long callBytes) {}
 
     private final CallDispatcher dispatcher;
     private final ResponseHeaders headers;
@@ -62,13 +66,13 @@ public final class FrontEnd {
 
     public FrontEnd(Settings settings, Effects effects) {
         ResponseMemory memory = new ResponseMemory(settings.responseMemoryBytes());
-        dispatcher = new CallDispatcher(effects, settings.frontEndId());
+        dispatcher = new CallDispatcher(effects, settings.frontEndId(), settings.callBytes());
         headers = new ResponseHeaders(settings.clusterId(), settings.memberId());
         context = new Transaction.Context(dispatcher, headers, new RangeCountCache(), memory);
         heartbeats = new Heartbeats(dispatcher, headers);
         autoCompaction = new AutoCompaction(dispatcher, settings.retainedRevisions(), settings.retainedMillis());
         statusCalls = new StatusCalls(dispatcher, headers, heartbeats);
-        leases = new LeaseCalls(dispatcher, headers);
+        leases = new LeaseCalls(dispatcher, headers, memory);
         watches = new Watches(dispatcher, headers, memory, settings);
     }
 

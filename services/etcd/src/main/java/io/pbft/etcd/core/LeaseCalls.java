@@ -26,11 +26,13 @@ import java.util.List;
 public final class LeaseCalls {
     private final CallDispatcher dispatcher;
     private final ResponseHeaders headers;
+    private final ResponseMemory memory;
     private final Renewals renewals;
 
-    LeaseCalls(CallDispatcher dispatcher, ResponseHeaders headers) {
+    LeaseCalls(CallDispatcher dispatcher, ResponseHeaders headers, ResponseMemory memory) {
         this.dispatcher = dispatcher;
         this.headers = headers;
+        this.memory = memory;
         this.renewals = new Renewals(dispatcher);
     }
 
@@ -59,17 +61,24 @@ public final class LeaseCalls {
     }
 
     public void timeToLive(LeaseTimeToLiveRequest request, Callback<LeaseTimeToLiveResponse> callback) {
-        readKeys(request, new ArrayList<>(), callback);
+        ResponseMemory.Reservation reservation = memory.newReservation();
+        readKeys(request, new ArrayList<>(), reservation, callback.after(reservation::release));
     }
 
     private void readKeys(
-            LeaseTimeToLiveRequest request, List<Bytes> keys, Callback<LeaseTimeToLiveResponse> callback) {
+            LeaseTimeToLiveRequest request,
+            List<Bytes> keys,
+            ResponseMemory.Reservation reservation,
+            Callback<LeaseTimeToLiveResponse> callback) {
         Bytes from = keys.isEmpty() ? Bytes.EMPTY : KeyRange.keyPlusZeroByte(keys.get(keys.size() - 1));
         dispatcher.call(new Call.TimeToLive(request.id(), request.keys(), from), callback.forStep(result -> {
             Result.LeaseState lease = (Result.LeaseState) result;
             keys.addAll(lease.keys());
             if (lease.hasMoreKeys()) {
-                readKeys(request, keys, callback);
+                long bytes = lease.keys().stream()
+                        .mapToLong(key -> ResponseMemory.ITEM_BYTES + key.size())
+                        .sum();
+                reservation.addThen(bytes, callback, () -> readKeys(request, keys, reservation, callback));
             } else {
                 callback.succeed(new LeaseTimeToLiveResponse(
                         headers.forRevision(lease.revision()),
@@ -83,16 +92,21 @@ public final class LeaseCalls {
 
     /** Lists all leases in the order of their expiry. */
     public void list(Callback<LeaseLeasesResponse> callback) {
-        readLeases(new ArrayList<>(), callback);
+        ResponseMemory.Reservation reservation = memory.newReservation();
+        readLeases(new ArrayList<>(), reservation, callback.after(reservation::release));
     }
 
-    private void readLeases(List<Result.LeaseDeadline> leases, Callback<LeaseLeasesResponse> callback) {
+    private void readLeases(
+            List<Result.LeaseDeadline> leases,
+            ResponseMemory.Reservation reservation,
+            Callback<LeaseLeasesResponse> callback) {
         long from = leases.isEmpty() ? 0 : leases.get(leases.size() - 1).id() + 1;
         dispatcher.call(new Call.ListLeases(from), callback.forStep(result -> {
             Result.LeaseList page = (Result.LeaseList) result;
             leases.addAll(page.leases());
             if (page.hasMoreLeases()) {
-                readLeases(leases, callback);
+                long bytes = (long) ResponseMemory.ITEM_BYTES * page.leases().size();
+                reservation.addThen(bytes, callback, () -> readLeases(leases, reservation, callback));
             } else {
                 List<LeaseStatus> ids = leases.stream()
                         .sorted(Comparator.comparingLong(Result.LeaseDeadline::deadlineMillis))

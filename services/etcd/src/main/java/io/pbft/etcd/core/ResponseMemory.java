@@ -8,7 +8,7 @@ import io.pbft.etcd.codec.KeyChange;
 final class ResponseMemory {
     /**
      * One response may use this fraction of the memory. Its JSON is up to a third larger, and must still fit into the
-     * server's limit for unsent responses, which is at least as large as this memory.
+     * server's limit for unsent responses, which has at least three quarters of the size of this memory.
      */
     private static final int PER_RESPONSE_DIVISOR = 2;
 
@@ -37,7 +37,21 @@ final class ResponseMemory {
          * @throws EtcdException if this response, or all responses together, are too large
          */
         void add(KeyChange item) {
-            long size = size(item);
+            add(size(item));
+        }
+
+        /** Accounts for a page and requests the next one, or fails the response. */
+        void addThen(long size, Callback<?> response, Runnable readNextPage) {
+            try {
+                add(size);
+            } catch (EtcdException e) {
+                response.fail(e);
+                return;
+            }
+            readNextPage.run();
+        }
+
+        private void add(long size) {
             bytes += size;
             usedBytes += size;
             if (bytes > reservationMax) {

@@ -57,13 +57,14 @@ final class Transaction {
      * that the caller can return it by itself.
      */
     static void run(Context context, Call.Txn call, Callback<TxnResponse> callback) {
+        long bytes;
         try {
-            Validation.check(call.request());
+            bytes = Validation.check(call.request());
         } catch (EtcdException e) {
             callback.fail(e);
             return;
         }
-        new Transaction(context, call, callback, 1).submit();
+        context.dispatcher().admit(bytes, callback, admitted -> new Transaction(context, call, admitted, 1).submit());
     }
 
     private void submit() {

@@ -30,8 +30,12 @@ final class Validation {
 
     private Validation() {}
 
-    /** @throws EtcdException if the transaction is invalid */
-    static void check(TxnRequest txn) {
+    /**
+     * Returns an estimate of the transaction's memory.
+     *
+     * @throws EtcdException if the transaction is invalid
+     */
+    static long check(TxnRequest txn) {
         Validation validation = new Validation();
         validation.checkTxn(txn, EtcdLimits.BRANCH_OPS_MAX);
         int ops = Requests.countOps(txn);
@@ -44,6 +48,7 @@ final class Validation {
                 validation.requestBytes <= EtcdLimits.REQUEST_BYTES_MAX || Requests.isReadOnly(txn),
                 EtcdError.REQUEST_TOO_LARGE);
         require(!validation.hasOversizedKey, EtcdError.KEY_TOO_LONG);
+        return validation.requestBytes + (long) ops * ResponseMemory.ITEM_BYTES;
     }
 
     private void checkTxn(TxnRequest txn, int opsMax) {

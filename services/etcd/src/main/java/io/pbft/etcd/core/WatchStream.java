@@ -28,9 +28,6 @@ import org.jspecify.annotations.Nullable;
  * thread-safe.
  */
 final class WatchStream implements Watch.Stream {
-    /** The total size of the requests that may wait while the client does not read responses. */
-    private static final long QUEUED_BYTES_MAX = 16 << 20;
-
     private static final int REQUEST_OVERHEAD_BYTES = 200;
 
     /** A request that waits for earlier requests. */
@@ -97,15 +94,22 @@ final class WatchStream implements Watch.Stream {
         }
         QueuedRequest waiting = new QueuedRequest(request, watches.headers.latestRevision());
         requests.add(waiting);
-        queuedRequestBytes += waiting.bytes;
         watches.markBusy(this);
-        if (queuedRequestBytes > QUEUED_BYTES_MAX) {
-            fail(new EtcdException(EtcdError.TOO_MANY_REQUESTS));
-        } else if (request instanceof WatchCreateRequest) {
+        addQueuedRequestBytes(waiting.bytes);
+        if (!closed && request instanceof WatchCreateRequest) {
             watches.dispatcher.call(
                     new Call.Status(),
                     Callback.of(store -> waiting.storeStatus = (Result.StoreStatus) store, this::fail));
         }
+    }
+
+    long queuedRequestBytes() {
+        return queuedRequestBytes;
+    }
+
+    private void addQueuedRequestBytes(long bytes) {
+        queuedRequestBytes += bytes;
+        watches.addQueuedRequestBytes(bytes);
     }
 
     @Override
@@ -123,6 +127,7 @@ final class WatchStream implements Watch.Stream {
         watchers.clear();
         unsyncedWatchers.clear();
         requests.clear();
+        addQueuedRequestBytes(-queuedRequestBytes);
         watches.onStreamClosed(this);
     }
 
@@ -136,7 +141,7 @@ final class WatchStream implements Watch.Stream {
     /** Does the work that is currently possible, and returns whether more can be done before an acknowledgment. */
     boolean processPending() {
         while (!requests.isEmpty() && !output.isFull() && tryHandleRequest(requests.element())) {
-            queuedRequestBytes -= requests.remove().bytes;
+            addQueuedRequestBytes(-requests.remove().bytes);
         }
         catchUp();
         if (openWatcherCount == 0) {

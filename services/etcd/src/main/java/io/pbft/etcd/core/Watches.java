@@ -1,9 +1,11 @@
 package io.pbft.etcd.core;
 
+import io.pbft.etcd.api.EtcdError;
 import io.pbft.etcd.api.EtcdException;
 import io.pbft.etcd.api.Watch;
 import io.pbft.etcd.codec.Call;
 import io.pbft.etcd.codec.Result;
+import java.util.Collections;
 import java.util.Comparator;
 import java.util.List;
 import java.util.Set;
@@ -13,9 +15,6 @@ import java.util.TreeSet;
 final class Watches {
     /** The buffered events that watchers may scan one by one in a round. Further watchers share a read instead. */
     static final int ROUND_EVENTS_MAX = 200_000;
-
-    /** Watchers may occupy this fraction of the memory for responses, in addition to it. */
-    private static final int WATCHER_MEMORY_DIVISOR = 4;
 
     /** How often to read the revision if the cluster sends no notifications. */
     private static final int POLL_MILLIS = 50;
@@ -45,6 +44,7 @@ final class Watches {
     private long lastNumber;
     private int watcherCount;
     private long watcherBytes;
+    private long queuedRequestBytes;
     private boolean subscribed;
     private boolean pollInFlight;
     private long nextPollMillis = Long.MIN_VALUE;
@@ -74,7 +74,19 @@ final class Watches {
     }
 
     boolean isWatcherMemoryFull() {
-        return watcherBytes >= settings.responseMemoryBytes() / WATCHER_MEMORY_DIVISOR;
+        return watcherBytes >= settings.watchBytes() / 4 * 3;
+    }
+
+    /**
+     * Counts the memory of requests that wait, or releases it if the number is negative. They accumulate while a client does
+     * not read responses, so the streams with the most of them end if they exceed the quarter that watchers leave.
+     */
+    void addQueuedRequestBytes(long bytes) {
+        queuedRequestBytes += bytes;
+        while (bytes > 0 && queuedRequestBytes > settings.watchBytes() / 4) {
+            Collections.max(streams, Comparator.comparingLong(WatchStream::queuedRequestBytes))
+                    .fail(new EtcdException(EtcdError.TOO_MANY_REQUESTS));
+        }
     }
 
     /** Counts the memory of a watcher, or releases it if the number is negative. */

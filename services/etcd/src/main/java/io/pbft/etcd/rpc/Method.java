@@ -17,7 +17,11 @@ public record Method(Kind kind, Class<?> requestType, Function<Call, Handler> ha
         /** One request has any number of responses, which the handler sends through {@link Call#send}. */
         SUBSCRIPTION,
         /** The handler sends responses through {@link Call#send}, even after the client has stopped sending. */
-        OPEN_ENDED_STREAM
+        OPEN_ENDED_STREAM;
+
+        public boolean hasSingleRequest() {
+            return this == UNARY || this == SUBSCRIPTION;
+        }
     }
 
     /** Handles the requests of one call. */

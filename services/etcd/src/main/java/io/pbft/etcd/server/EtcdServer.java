@@ -35,7 +35,6 @@ public final class EtcdServer implements AutoCloseable {
     private static final Logger LOG = LoggerFactory.getLogger(EtcdServer.class);
     private static final int THREADS_MAX = 4;
     private static final int SHUTDOWN_SECONDS_MAX = 5;
-    private static final long BUFFER_BYTES_MAX = 1 << 30;
 
     private final EventLoopGroup loops;
     private final ClusterEtcd etcd;
@@ -55,22 +54,30 @@ public final class EtcdServer implements AutoCloseable {
      */
     public static EtcdServer start(ClientConfig cluster, ClusterEtcd.Options options, ListenOptions listen)
             throws IOException {
-        return start(
-                cluster,
-                options,
-                listen,
-                new BufferLimit(Math.min(BUFFER_BYTES_MAX, Runtime.getRuntime().maxMemory() / 3)));
+        return start(cluster, options, listen, Runtime.getRuntime().maxMemory());
+    }
+
+    /** Starts a server that divides only {@code memoryBytes} of the heap, for an application that needs the rest. */
+    public static EtcdServer start(
+            ClientConfig cluster, ClusterEtcd.Options options, ListenOptions listen, long memoryBytes)
+            throws IOException {
+        BufferLimit buffers = new BufferLimit(ClusterEtcd.connectionBytes(memoryBytes));
+        return start(cluster, options, listen, memoryBytes, buffers);
     }
 
     static EtcdServer start(
-            ClientConfig cluster, ClusterEtcd.Options options, ListenOptions listen, BufferLimit buffers)
+            ClientConfig cluster,
+            ClusterEtcd.Options options,
+            ListenOptions listen,
+            long memoryBytes,
+            BufferLimit buffers)
             throws IOException {
         ServerTls tls = listen.tls() == null ? null : new ServerTls(listen.tls());
         EventLoopGroup loops = eventLoops();
         ClusterEtcd etcd = null;
         try {
             long memberId = listen.members().isEmpty() ? 0 : Members.id(listen.ownUrl());
-            etcd = ClusterEtcd.start(cluster, loops.next(), options, memberId);
+            etcd = ClusterEtcd.start(cluster, loops.next(), options, memberId, memoryBytes);
             return new EtcdServer(loops, etcd, bind(loops, etcd, listen, tls, buffers));
         } catch (IOException | RuntimeException e) {
             stop(loops, etcd);
@@ -78,6 +85,7 @@ public final class EtcdServer implements AutoCloseable {
         }
     }
 
+    @SuppressWarnings("deprecation") // The replacement of RCVBUF_ALLOCATOR is missing from Netty 4.1.
     static InetSocketAddress bind(
             EventLoopGroup loops, ClusterEtcd etcd, ListenOptions listen, @Nullable ServerTls tls, BufferLimit buffers)
             throws IOException {
@@ -89,6 +97,7 @@ public final class EtcdServer implements AutoCloseable {
                 .group(loops)
                 .channel(NioServerSocketChannel.class)
                 .childOption(ChannelOption.SO_KEEPALIVE, true)
+                .childOption(ChannelOption.RCVBUF_ALLOCATOR, BufferLimit.smallReads())
                 .childHandler(initializer(endpoint, tls, buffers))
                 .bind(listen.address())
                 .awaitUninterruptibly();

@@ -1,9 +1,9 @@
 package io.pbft.etcd.server;
 
-import com.fasterxml.jackson.core.util.ByteArrayBuilder;
 import com.fasterxml.jackson.databind.node.JsonNodeFactory;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import io.netty.buffer.ByteBuf;
+import io.netty.buffer.CompositeByteBuf;
 import io.netty.buffer.Unpooled;
 import io.netty.channel.ChannelFuture;
 import io.netty.channel.ChannelFutureListener;
@@ -25,6 +25,7 @@ import io.pbft.etcd.rpc.RpcException;
 import io.pbft.etcd.wire.GatewayJson;
 import io.pbft.etcd.wire.Protobuf;
 import io.pbft.transport.BufferLimit;
+import java.io.OutputStream;
 import java.nio.charset.StandardCharsets;
 import org.jspecify.annotations.Nullable;
 
@@ -33,9 +34,13 @@ import org.jspecify.annotations.Nullable;
  * line per message, which is an object with the field {@code result} or {@code error}.
  */
 final class GatewayCall extends ServerCall {
-    private final BufferLimit.Account account;
-    private final GatewayJson.Reader requests;
+    private final boolean singleRequest;
+    private final int bodyBytes;
     private final Runnable onResponseWritten;
+
+    /** Null after the last request, because the parser retains the body and two copies of its longest string. */
+    private GatewayJson.@Nullable Reader requests;
+
     private boolean hadRequest;
     private boolean streaming;
 
@@ -46,16 +51,25 @@ final class GatewayCall extends ServerCall {
             Method method,
             byte[] body,
             Runnable onResponseWritten) {
-        super(endpoint, account.channel, method);
-        this.account = account;
+        super(endpoint, account, method);
         this.requests = new GatewayJson.Reader(body);
         this.onResponseWritten = onResponseWritten;
+        this.singleRequest = method.kind().hasSingleRequest();
+        this.bodyBytes = body.length;
+        hold(bodyBytes);
     }
 
     @Override
     @Nullable
     Object nextRequest(Class<?> type) {
+        if (requests == null) {
+            return null;
+        }
         Object request = requests.next(type);
+        if (request == null || singleRequest) {
+            requests = null;
+            hold(-bodyBytes);
+        }
         if (request == null && !hadRequest) {
             // As in etcd, an empty body is a request with default values.
             request = Protobuf.decode(type, new byte[0], 0, 0);
@@ -144,13 +158,21 @@ final class GatewayCall extends ServerCall {
         return response;
     }
 
-    /** Collects the text in blocks, because a large ByteBuf grows in fixed steps and copies its content each time. */
+    /** Leaves the text in the generator's blocks, because joining them would double the memory of a large response. */
     private static ByteBuf json(String before, Object message, String after) {
-        ByteArrayBuilder text = new ByteArrayBuilder();
-        text.write(before.getBytes(StandardCharsets.US_ASCII));
-        GatewayJson.write(message, text);
-        text.write(after.getBytes(StandardCharsets.US_ASCII));
-        return Unpooled.wrappedBuffer(text.toByteArray());
+        CompositeByteBuf text = Unpooled.compositeBuffer(Integer.MAX_VALUE).addComponent(true, utf8(before));
+        GatewayJson.write(message, new OutputStream() {
+            @Override
+            public void write(int value) {
+                write(new byte[] {(byte) value}, 0, 1);
+            }
+
+            @Override
+            public void write(byte[] block, int offset, int length) {
+                text.addComponent(true, Unpooled.copiedBuffer(block, offset, length));
+            }
+        });
+        return text.addComponent(true, utf8(after));
     }
 
     private static ByteBuf utf8(String text) {

@@ -1,6 +1,7 @@
 package io.pbft.etcd.server;
 
 import io.netty.buffer.ByteBufUtil;
+import io.netty.buffer.CompositeByteBuf;
 import io.netty.channel.Channel;
 import io.netty.channel.ChannelHandler;
 import io.netty.channel.ChannelHandlerContext;
@@ -122,8 +123,9 @@ final class GatewayConnection extends SimpleChannelInboundHandler<FullHttpReques
         }
         requestInFlight = true;
         Request request = pipelinedRequests.remove();
+        // A call counts its body itself.
+        account.add(-request.bytes());
         Runnable done = () -> {
-            account.add(-request.bytes());
             requestInFlight = false;
             call = null;
             channel.eventLoop().execute(() -> serveNext(channel));
@@ -183,6 +185,9 @@ final class GatewayConnection extends SimpleChannelInboundHandler<FullHttpReques
 
     /** Collects a request's body. An oversized body is discarded, and gets the status of an oversized gRPC message. */
     private static final class BoundedBodyAggregator extends HttpObjectAggregator {
+        /** The objects of one chunk, without its content. */
+        private static final int CHUNK_BYTES = 160;
+
         private final BufferLimit.Account account;
         private final HttpDecoderMeter meter;
 
@@ -200,7 +205,7 @@ final class GatewayConnection extends SimpleChannelInboundHandler<FullHttpReques
         public void channelRead(ChannelHandlerContext context, Object part) throws Exception {
             boolean ends = part instanceof LastHttpContent
                     || ((HttpObject) part).decoderResult().isFailure();
-            super.channelRead(context, part);
+            super.channelRead(context, !ends && part instanceof HttpContent chunk ? detach(chunk) : part);
             // This must come last, because the aggregator may add a Content-Length, which the meter counts.
             int bytes = meter.takePart();
             if (ends) {
@@ -212,10 +217,20 @@ final class GatewayConnection extends SimpleChannelInboundHandler<FullHttpReques
             }
         }
 
+        /** Copies a chunk, because even a small one would retain the whole buffer into which it was read. */
+        private static HttpContent detach(HttpContent chunk) {
+            try {
+                return chunk.copy();
+            } finally {
+                chunk.release();
+            }
+        }
+
         @Override
         protected void aggregate(FullHttpMessage request, HttpContent chunk) throws Exception {
             super.aggregate(request, chunk);
-            setAccounted(request.content().readableBytes());
+            CompositeByteBuf body = (CompositeByteBuf) request.content();
+            setAccounted(body.readableBytes() + CHUNK_BYTES * body.numComponents());
         }
 
         @Override

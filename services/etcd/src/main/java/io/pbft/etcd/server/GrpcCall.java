@@ -49,7 +49,6 @@ final class GrpcCall extends ServerCall {
             TimeUnit.MINUTES,
             TimeUnit.HOURS);
 
-    private final BufferLimit.Account account;
     private final GrpcConnection connection;
     private final Http2Stream stream;
 
@@ -71,8 +70,7 @@ final class GrpcCall extends ServerCall {
             Method method,
             GrpcConnection connection,
             Http2Stream stream) {
-        super(endpoint, account.channel, method);
-        this.account = account;
+        super(endpoint, account, method);
         this.connection = connection;
         this.stream = stream;
     }

@@ -34,8 +34,8 @@ final class GrpcConnection extends Http2EventAdapter {
     private static final int WINDOW_BYTES = 1 << 20;
     private static final int STREAMS_MAX = 100_000;
 
-    /** The objects of a stream and its call, which exist even if it has sent no data. */
-    private static final int STREAM_BYTES = 512;
+    /** The objects of a stream and its call, which for a watch or a lock include a watch stream. */
+    private static final int STREAM_BYTES = 2 << 10;
 
     private static final AsciiString TIMEOUT_HEADER = AsciiString.cached("grpc-timeout");
     private static final AsciiString HAS_LEADER_HEADER = AsciiString.cached("hasleader");

@@ -8,6 +8,7 @@ import io.pbft.etcd.rpc.Call;
 import io.pbft.etcd.rpc.GrpcStatusCode;
 import io.pbft.etcd.rpc.Method;
 import io.pbft.etcd.rpc.RpcException;
+import io.pbft.transport.BufferLimit;
 import java.util.ArrayDeque;
 import java.util.Objects;
 import java.util.Queue;
@@ -28,20 +29,33 @@ abstract class ServerCall implements Call {
     /** A call stops reading requests while it has this many responses that are pending or not yet written. */
     private static final int BACKLOG_MAX = 1_024;
 
+    /** The objects of a request that has no response yet, without its content. */
+    private static final int REQUEST_BYTES = 512;
+
+    private record PendingResponse(CompletableFuture<?> future, int requestBytes) {}
+
+    final BufferLimit.Account account;
     private final ServerContext endpoint;
     private final Channel channel;
     private final Method method;
-    private final Queue<CompletableFuture<?>> pendingResponses = new ArrayDeque<>(1);
+    private final Queue<PendingResponse> pendingResponses = new ArrayDeque<>(1);
+
+    /** The writes that {@link #send} has requested. They wait here only while the connection yields. */
+    private final Queue<Runnable> requestedWrites = new ArrayDeque<>(1);
+
     private Method.@Nullable Handler handler;
     private @Nullable Runnable endAction;
     private @Nullable Future<?> deadlineTimer;
     private int pendingWriteCount;
+    private int admittedBytes;
+    private long heldBytes;
     private boolean requiresLeader;
     private boolean ended;
 
-    ServerCall(ServerContext endpoint, Channel channel, Method method) {
+    ServerCall(ServerContext endpoint, BufferLimit.Account account, Method method) {
         this.endpoint = endpoint;
-        this.channel = channel;
+        this.account = account;
+        this.channel = account.channel;
         this.method = method;
     }
 
@@ -68,7 +82,17 @@ abstract class ServerCall implements Call {
 
     /** Applies backpressure before {@link #nextRequest} returns a request of this encoded size. */
     final void admit(int requestBytes) {
+        admittedBytes = REQUEST_BYTES + requestBytes;
+        hold(admittedBytes);
         endpoint.etcd().admit(requestBytes);
+    }
+
+    /** Charges the connection for bytes until this call ends, or releases bytes earlier if the number is negative. */
+    final void hold(long bytes) {
+        if (!ended) {
+            heldBytes += bytes;
+            account.add(bytes);
+        }
     }
 
     /** Fails this call whenever the cluster is unavailable, as clients request with the header {@code hasleader}. */
@@ -95,7 +119,11 @@ abstract class ServerCall implements Call {
     final void advance() {
         try {
             boolean progressed = true;
-            while (progressed && !ended) {
+            while (progressed && !ended && account.isOpen()) {
+                if (account.shouldYield()) {
+                    runOnEventLoop(this::advance);
+                    return;
+                }
                 progressed = writeReadyResponse() || readRequest();
             }
         } catch (RuntimeException | Error e) {
@@ -120,11 +148,16 @@ abstract class ServerCall implements Call {
     }
 
     private boolean writeReadyResponse() {
-        CompletableFuture<?> oldest = pendingResponses.peek();
-        if (oldest == null || !oldest.isDone()) {
+        if (!requestedWrites.isEmpty()) {
+            requestedWrites.remove().run();
+            return true;
+        }
+        PendingResponse oldest = pendingResponses.peek();
+        if (oldest == null || !oldest.future().isDone()) {
             return false;
         }
-        Object response = pendingResponses.remove().join();
+        hold(-pendingResponses.remove().requestBytes());
+        Object response = oldest.future().join();
         if (method.kind() == Method.Kind.UNARY) {
             writeUnaryResponse(Objects.requireNonNull(response));
             endWithoutStatus();
@@ -135,7 +168,7 @@ abstract class ServerCall implements Call {
     }
 
     private boolean readRequest() {
-        boolean single = method.kind() == Method.Kind.UNARY || method.kind() == Method.Kind.SUBSCRIPTION;
+        boolean single = method.kind().hasSingleRequest();
         if ((single && handler != null) || pendingResponses.size() + pendingWriteCount >= BACKLOG_MAX) {
             return false;
         }
@@ -152,7 +185,7 @@ abstract class ServerCall implements Call {
             handler = method.handlerFactory().apply(this);
         }
         CompletableFuture<?> response = handler.handle(request);
-        pendingResponses.add(response);
+        pendingResponses.add(new PendingResponse(response, admittedBytes));
         if (!response.isDone()) {
             response.handle((value, failure) -> runOnEventLoop(this::advance));
         }
@@ -183,7 +216,9 @@ abstract class ServerCall implements Call {
         if (ended) {
             return;
         }
+        hold(-heldBytes);
         ended = true;
+        requestedWrites.clear();
         if (deadlineTimer != null) {
             deadlineTimer.cancel(false);
         }
@@ -202,12 +237,9 @@ abstract class ServerCall implements Call {
     @Override
     public final void send(Object response, Runnable written) {
         runOnEventLoop(() -> {
-            try {
-                if (!ended) {
-                    writeStreamResponse(response, written);
-                }
-            } catch (RuntimeException | Error e) {
-                abort(e);
+            if (!ended) {
+                requestedWrites.add(() -> writeStreamResponse(response, written));
+                advance();
             }
         });
     }

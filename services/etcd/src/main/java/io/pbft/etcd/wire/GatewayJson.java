@@ -47,7 +47,7 @@ public final class GatewayJson {
          */
         public <T> @Nullable T next(Class<T> type) {
             try {
-                return in.nextToken() == null ? null : type.cast(readMessage(in, type, 0));
+                return in.nextToken() == null ? null : type.cast(readMessage(in, type, 0, new DecodeLimits()));
             } catch (IOException e) {
                 throw malformed(e);
             }
@@ -69,8 +69,8 @@ public final class GatewayJson {
                 + (e instanceof JsonProcessingException json ? json.getOriginalMessage() : e.getMessage()));
     }
 
-    private static Object readMessage(JsonParser in, Class<?> type, int depth) throws IOException {
-        Schema.checkDepth(depth);
+    private static Object readMessage(JsonParser in, Class<?> type, int depth, DecodeLimits limits) throws IOException {
+        limits.count(type, depth);
         if (!in.hasToken(JsonToken.START_OBJECT)) {
             throw new MalformedMessageException("expected a JSON object for " + type.getSimpleName());
         }
@@ -84,10 +84,10 @@ public final class GatewayJson {
             }
             Field field = schema.field(index);
             if (!field.repeated()) {
-                builder.add(index, readValue(in, field, depth));
+                builder.add(index, readValue(in, field, depth, limits));
             } else if (in.hasToken(JsonToken.START_ARRAY)) {
                 while (in.nextToken() != JsonToken.END_ARRAY) {
-                    builder.add(index, readValue(in, field, depth));
+                    builder.add(index, readValue(in, field, depth, limits));
                 }
             } else {
                 throw field.invalidValueException();
@@ -96,7 +96,7 @@ public final class GatewayJson {
         return builder.build();
     }
 
-    private static Object readValue(JsonParser in, Field field, int depth) throws IOException {
+    private static Object readValue(JsonParser in, Field field, int depth, DecodeLimits limits) throws IOException {
         try {
             return switch (field.kind()) {
                 case INT64 -> readNumber(in, field);
@@ -118,7 +118,7 @@ public final class GatewayJson {
                                     .replace("\n", "")
                                     .replace("\r", "")));
                 case STRING -> readText(in, field);
-                case MESSAGE -> readMessage(in, field.type(), depth + 1);
+                case MESSAGE -> readMessage(in, field.type(), depth + 1, limits);
             };
         } catch (IllegalArgumentException | ArithmeticException e) {
             throw field.invalidValueException();

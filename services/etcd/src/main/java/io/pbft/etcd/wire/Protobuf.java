@@ -20,7 +20,8 @@ public final class Protobuf {
      */
     public static <T> T decode(Class<T> type, byte[] bytes, int offset, int length) {
         try {
-            return type.cast(readMessage(CodedInputStream.newInstance(bytes, offset, length), type, 0));
+            return type.cast(
+                    readMessage(CodedInputStream.newInstance(bytes, offset, length), type, 0, new DecodeLimits()));
         } catch (IOException e) {
             throw new MalformedMessageException("invalid Protocol Buffers encoding");
         }
@@ -43,8 +44,9 @@ public final class Protobuf {
         return new SizedMessage(message.getClass(), message).size;
     }
 
-    private static Object readMessage(CodedInputStream in, Class<?> type, int depth) throws IOException {
-        Schema.checkDepth(depth);
+    private static Object readMessage(CodedInputStream in, Class<?> type, int depth, DecodeLimits limits)
+            throws IOException {
+        limits.count(type, depth);
         Schema schema = Schema.of(type);
         Schema.Builder builder = schema.builder();
         for (int tag = in.readTag(); tag != 0; tag = in.readTag()) {
@@ -58,11 +60,11 @@ public final class Protobuf {
             }
             Field field = schema.field(index);
             if (wireType == wireType(field)) {
-                builder.add(index, readValue(in, field, depth));
+                builder.add(index, readValue(in, field, depth, limits));
             } else if (field.repeated() && wireType == WireFormat.WIRETYPE_LENGTH_DELIMITED) {
                 int outer = in.pushLimit(in.readRawVarint32());
                 while (!in.isAtEnd()) {
-                    builder.add(index, readValue(in, field, depth));
+                    builder.add(index, readValue(in, field, depth, limits));
                 }
                 in.popLimit(outer);
             } else {
@@ -72,7 +74,8 @@ public final class Protobuf {
         return builder.build();
     }
 
-    private static Object readValue(CodedInputStream in, Field field, int depth) throws IOException {
+    private static Object readValue(CodedInputStream in, Field field, int depth, DecodeLimits limits)
+            throws IOException {
         return switch (field.kind()) {
             case INT64 -> in.readInt64();
             case BOOL -> in.readBool();
@@ -81,7 +84,7 @@ public final class Protobuf {
             case STRING -> in.readString();
             case MESSAGE -> {
                 int outer = in.pushLimit(in.readRawVarint32());
-                Object message = readMessage(in, field.type(), depth + 1);
+                Object message = readMessage(in, field.type(), depth + 1, limits);
                 in.popLimit(outer);
                 yield message;
             }

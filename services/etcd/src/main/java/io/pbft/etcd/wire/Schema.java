@@ -1,7 +1,5 @@
 package io.pbft.etcd.wire;
 
-import io.pbft.etcd.api.EtcdError;
-import io.pbft.etcd.api.EtcdException;
 import java.lang.reflect.Constructor;
 import java.lang.reflect.Method;
 import java.lang.reflect.ParameterizedType;
@@ -22,9 +20,6 @@ import org.jspecify.annotations.Nullable;
  * supplies the layout of messages that contain a oneof.
  */
 final class Schema {
-    /** Each nested transaction adds two levels, and etcd's limit of 128 operations also limits their nesting. */
-    private static final int DEPTH_MAX = 2 * 128 + 2;
-
     private static final Map<String, Integer> FIELD_NUMBER_OVERRIDES =
             Map.of("WatchResponse.events", 11, "Condition.rangeEnd", 64);
 
@@ -92,13 +87,6 @@ final class Schema {
         int number = FIELD_NUMBER_OVERRIDES.getOrDefault(message + "." + alias, position);
         return new Field(
                 number, FIELD_NAME_OVERRIDES.getOrDefault(alias, regular), alias, Field.Kind.of(type), type, repeated);
-    }
-
-    /** Rejects input before its nesting can overflow the stack. */
-    static void checkDepth(int depth) {
-        if (depth > DEPTH_MAX) {
-            throw new EtcdException(EtcdError.TOO_MANY_OPS);
-        }
     }
 
     Field field(int index) {

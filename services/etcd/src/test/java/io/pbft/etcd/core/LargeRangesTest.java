@@ -190,7 +190,8 @@ class LargeRangesTest {
     @ParameterizedTest
     @EnumSource(SortTarget.class)
     void limitedRangeBuffersOnlyItsResultEvenWithVersion2(SortTarget target) {
-        cluster = new LocalCluster(EtcdMachine.version2(), new FrontEnd.Settings(0, 0, 1, 1, 0, 0, 100_000, 1, 1));
+        cluster = new LocalCluster(
+                EtcdMachine.version2(), new FrontEnd.Settings(0, 0, 1, 1, 0, 0, 100_000, 1, 1, 16 << 20, 64 << 20));
         cluster.fill(1_000, 1_000, 0);
         cluster.put("k000999", "v".repeat(1_000));
         cluster.put("k001000", "u");

@@ -15,6 +15,7 @@ import io.pbft.etcd.api.Kv.RangeRequest;
 import io.pbft.etcd.api.Kv.RangeResponse;
 import io.pbft.etcd.api.Kv.RequestOp;
 import io.pbft.etcd.api.Kv.TxnRequest;
+import io.pbft.etcd.api.Lease;
 import io.pbft.etcd.api.Lease.LeaseGrantRequest;
 import io.pbft.etcd.api.Lease.LeaseGrantResponse;
 import io.pbft.etcd.api.Lease.LeaseRevokeRequest;
@@ -187,8 +188,44 @@ class LargeRequestsTest {
     }
 
     @Test
+    void largePutsLeaveMemoryForSmallCallsAndReleaseTheirOwn() {
+        cluster =
+                new LocalCluster(new EtcdMachine(), new FrontEnd.Settings(0, 0, 1, 1, 0, 0, 1 << 20, 1, 1, 1, 1 << 20));
+        PutRequest put = PutRequest.of(utf8("k"), Bytes.wrap(new byte[100_000]), 0);
+        for (int round = 0; round < 2; round++) {
+            List<List<Object>> outcomes = new ArrayList<>();
+            for (int i = 0; i < 20; i++) {
+                outcomes.add(cluster.<PutResponse>start(done -> cluster.core.put(put, done)));
+            }
+            assertThat(cluster.get("absent").count()).isZero();
+            // Each put counts twice, as a request and as its encoding.
+            assertThat(outcomes.subList(0, 4)).allMatch(outcome -> outcome.get(0) instanceof PutResponse);
+            assertThat(outcomes.subList(4, 20)).containsOnly(List.of(EtcdError.TOO_MANY_REQUESTS));
+        }
+    }
+
+    @Test
+    void keysOfALeaseCountAsAResponse() {
+        cluster =
+                new LocalCluster(new EtcdMachine(), new FrontEnd.Settings(0, 0, 1, 1, 0, 0, 100_000, 1, 1, 1, 8 << 20));
+        cluster.<Lease.LeaseGrantResponse>start(
+                done -> cluster.core.leases().grant(new Lease.LeaseGrantRequest(600, 7), done));
+        cluster.settle();
+        for (int i = 0; i < 100; i++) {
+            cluster.txn(List.of(PutRequest.of(utf8(i + "k".repeat(3_900)), Bytes.EMPTY, 7)));
+        }
+        List<Object> outcome = cluster.<Lease.LeaseTimeToLiveResponse>start(
+                done -> cluster.core.leases().timeToLive(new Lease.LeaseTimeToLiveRequest(7, true), done));
+        cluster.settle();
+        assertThat(outcome).containsExactly(EtcdError.RESPONSE_TOO_LARGE);
+        assertThat(cluster.range(RangeRequest.of(utf8("0"), utf8("a"), 10, 0)).kvs())
+                .hasSize(10);
+    }
+
+    @Test
     void responseBeyondTheMemoryLimitFailsAndReleasesItsMemory() {
-        cluster = new LocalCluster(new EtcdMachine(), new FrontEnd.Settings(0, 0, 1, 1, 0, 0, 1_200_000, 1, 1));
+        cluster = new LocalCluster(
+                new EtcdMachine(), new FrontEnd.Settings(0, 0, 1, 1, 0, 0, 1_200_000, 1, 1, 16 << 20, 64 << 20));
         cluster.fill(100, 10_000, 0);
         assertFails(EtcdError.RESPONSE_TOO_LARGE, () -> cluster.range(RangeRequest.of(FIRST, END, 0, 0)));
         assertThat(cluster.range(RangeRequest.of(FIRST, END, 50, 0)).kvs()).hasSize(50);
@@ -196,11 +233,12 @@ class LargeRequestsTest {
         assertThat(cluster.get("k000000").count()).isZero();
     }
 
-    /** The server's limit for unsent responses is at least this memory, and it closes a connection that exceeds it. */
+    /** The server's limit for unsent responses is at least three quarters of this memory, and a larger response is lost. */
     @Test
     void largestPermittedRangeFitsTheMemoryLimitAsJson() {
         int memoryBytes = 600_000;
-        cluster = new LocalCluster(new EtcdMachine(), new FrontEnd.Settings(0, 0, 1, 1, 0, 0, memoryBytes, 1, 1));
+        cluster = new LocalCluster(
+                new EtcdMachine(), new FrontEnd.Settings(0, 0, 1, 1, 0, 0, memoryBytes, 1, 1, 16 << 20, 64 << 20));
         cluster.fill(60, 10_000, 0);
         List<Object> outcomes = new ArrayList<>();
         for (long limit = 60; outcomes.stream().noneMatch(RangeResponse.class::isInstance); limit--) {
@@ -210,7 +248,7 @@ class LargeRequestsTest {
         }
         ByteArrayOutputStream json = new ByteArrayOutputStream();
         GatewayJson.write(outcomes.get(0), json);
-        assertThat(json.size()).isBetween(memoryBytes / 2, memoryBytes);
+        assertThat(json.size()).isBetween(memoryBytes / 2, memoryBytes / 4 * 3);
     }
 
     @Test
@@ -225,12 +263,14 @@ class LargeRequestsTest {
 
     @Test
     void automaticCompactionRetainsRevisionsOrTime() {
-        cluster = new LocalCluster(new EtcdMachine(), new FrontEnd.Settings(0, 0, 1, 1, 3, 0, 1 << 20, 1, 1));
+        cluster = new LocalCluster(
+                new EtcdMachine(), new FrontEnd.Settings(0, 0, 1, 1, 3, 0, 1 << 20, 1, 1, 16 << 20, 64 << 20));
         cluster.fill(1_000, 0, 0);
         cluster.advance(61_000);
         assertThat(cluster.status().compactRevision()).isEqualTo(8);
 
-        cluster = new LocalCluster(new EtcdMachine(), new FrontEnd.Settings(0, 0, 1, 1, 0, 10_000, 1 << 20, 1, 1));
+        cluster = new LocalCluster(
+                new EtcdMachine(), new FrontEnd.Settings(0, 0, 1, 1, 0, 10_000, 1 << 20, 1, 1, 16 << 20, 64 << 20));
         long old = cluster.put("k", "old");
         cluster.advance(5_000);
         cluster.put("k", "new");

@@ -79,7 +79,8 @@ final class LocalCluster {
 
     /** Returns settings with which complete headers equal the model's, except for the term. */
     static FrontEnd.Settings settings(long speaker, long bufferBytes, long windowBytes) {
-        return new FrontEnd.Settings(0, 0, speaker, 5_000, 0, 0, 64 << 20, bufferBytes, windowBytes);
+        return new FrontEnd.Settings(
+                0, 0, speaker, 5_000, 0, 0, 64 << 20, bufferBytes, windowBytes, 16 << 20, 64 << 20);
     }
 
     /** Answers commands until the front end sends no more. Time passes while commands only wait for heartbeats. */

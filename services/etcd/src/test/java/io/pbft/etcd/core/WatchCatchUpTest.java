@@ -171,7 +171,8 @@ class WatchCatchUpTest {
 
     @Test
     void revisionThatIsTooLargeCancelsOnlyTheWatchersThatNeedAllOfIt() {
-        cluster = new LocalCluster(new EtcdMachine(), new FrontEnd.Settings(0, 0, 1, 1, 0, 0, 1 << 20, 1, 1 << 20));
+        cluster = new LocalCluster(
+                new EtcdMachine(), new FrontEnd.Settings(0, 0, 1, 1, 0, 0, 1 << 20, 1, 1 << 20, 16 << 20, 64 << 20));
         cluster.fill(100, 10_000, 0);
         LocalCluster.Client client = cluster.watch();
         client.stream.send(WatchCreateRequest.of(utf8("k"), utf8("l"), 2));

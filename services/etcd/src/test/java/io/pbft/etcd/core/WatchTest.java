@@ -23,6 +23,7 @@ import io.pbft.etcd.store.EtcdMachine;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.stream.LongStream;
+import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
@@ -276,5 +277,16 @@ class WatchTest {
             cluster.settle();
         }
         assertThat(client.errors).containsExactly(EtcdError.TOO_MANY_REQUESTS);
+    }
+
+    @Test
+    void waitingRequestsOfAllStreamsShareOneLimit() {
+        WatchCreateRequest large = WatchCreateRequest.of(Bytes.wrap(new byte[1 << 20]), Bytes.EMPTY, 0);
+        List<LocalCluster.Client> hoarders =
+                Stream.generate(cluster::watch).limit(10).toList();
+        client.stream.send(WatchCreateRequest.of(utf8("k"), Bytes.EMPTY, 0));
+        hoarders.forEach(hoarder -> hoarder.stream.send(large));
+        assertThat(hoarders).filteredOn(hoarder -> hoarder.errors.isEmpty()).hasSize(3);
+        assertThat(client.errors).isEmpty();
     }
 }

@@ -120,7 +120,12 @@ class EtcdServerTest {
     }
 
     private static EtcdServer start(ListenOptions listen) throws IOException {
-        return EtcdServer.start(cluster.clientConfig(0), ClusterEtcd.Options.DEFAULT, listen, BUFFERS);
+        return EtcdServer.start(
+                cluster.clientConfig(0),
+                ClusterEtcd.Options.DEFAULT,
+                listen,
+                Runtime.getRuntime().maxMemory(),
+                BUFFERS);
     }
 
     @AfterAll
@@ -265,7 +270,11 @@ class EtcdServerTest {
     void streamsWithoutDataAndIdleConnectionsAreLimited() throws Exception {
         BufferLimit small = new BufferLimit(32 << 10);
         try (EtcdServer limited = EtcdServer.start(
-                        cluster.clientConfig(0), ClusterEtcd.Options.DEFAULT, ListenOptions.loopback(ANY_PORT), small);
+                        cluster.clientConfig(0),
+                        ClusterEtcd.Options.DEFAULT,
+                        ListenOptions.loopback(ANY_PORT),
+                        64 << 20,
+                        small);
                 GrpcTestClient first = new GrpcTestClient(limited.address());
                 GrpcTestClient second = new GrpcTestClient(limited.address())) {
             first.ping(1);
@@ -275,7 +284,7 @@ class EtcdServerTest {
                 third.setSoTimeout((int) TimeUnit.SECONDS.toMillis(TIMEOUT_SECONDS));
                 assertThat(third.getInputStream().read()).isEqualTo(-1);
             }
-            for (int i = 0; i < 65; i++) {
+            for (int i = 0; i < 17; i++) {
                 first.open(PUT);
             }
             assertThat(first.awaitClosed()).isTrue();

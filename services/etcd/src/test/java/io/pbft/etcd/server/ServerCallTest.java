@@ -17,6 +17,7 @@ import io.pbft.etcd.rpc.Method;
 import io.pbft.transport.BufferLimit;
 import java.util.AbstractList;
 import java.util.List;
+import java.util.concurrent.CompletableFuture;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.EnumSource;
@@ -41,11 +42,12 @@ class ServerCallTest {
 
     private final EmbeddedChannel channel = new EmbeddedChannel();
 
+    private final BufferLimit limit = new BufferLimit(1 << 20);
+
     private GatewayCall start(Method.Kind kind, Method.Handler handler) {
         Method method = new Method(kind, Request.class, call -> handler);
         ServerContext endpoint = new ServerContext(mock(ClusterEtcd.class), null, null, null);
-        GatewayCall call =
-                new GatewayCall(endpoint, new BufferLimit(1 << 20).openAccount(channel), method, new byte[0], () -> {});
+        GatewayCall call = new GatewayCall(endpoint, limit.openAccount(channel), method, new byte[0], () -> {});
         channel.eventLoop().execute(call::advance);
         channel.runPendingTasks();
         return call;
@@ -62,6 +64,23 @@ class ServerCallTest {
     void errorWhileEncodingAResponseEndsTheCall(Method.Kind kind) {
         start(kind, request -> completedFuture(UNENCODABLE));
         assertInternalError();
+    }
+
+    @Test
+    void requestCountsUntilItsCallEnds() {
+        GatewayCall call = start(Method.Kind.UNARY, request -> new CompletableFuture<>());
+        assertThat(limit.totalBytes()).isPositive();
+        call.endWithoutStatus();
+        assertThat(limit.totalBytes()).isZero();
+    }
+
+    @Test
+    void closingConnectionEncodesNoFurtherEvent() {
+        GatewayCall call = start(Method.Kind.OPEN_ENDED_STREAM, request -> completedFuture(null));
+        call.send(new Response(List.of()), () -> {});
+        call.account.add(2 << 20);
+        channel.runPendingTasks();
+        assertThat(channel.outboundMessages()).isEmpty();
     }
 
     @Test

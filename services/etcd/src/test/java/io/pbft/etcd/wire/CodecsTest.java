@@ -22,6 +22,7 @@ import io.pbft.etcd.api.Watch.EventType;
 import io.pbft.etcd.api.Watch.FilterType;
 import io.pbft.etcd.api.Watch.WatchCreateRequest;
 import io.pbft.etcd.api.Watch.WatchResponse;
+import io.pbft.etcd.codec.EtcdLimits;
 import java.io.ByteArrayOutputStream;
 import java.util.Arrays;
 import java.util.HexFormat;
@@ -102,6 +103,17 @@ class CodecsTest {
             })
     void invalidJsonIsRejected(String json) {
         assertThatThrownBy(() -> parse(RangeRequest.class, json)).isInstanceOf(MalformedMessageException.class);
+    }
+
+    @Test
+    void operationsAreCountedWhileTheyAreDecoded() {
+        int max = EtcdLimits.TXN_OPS_MAX;
+        assertThat(decode(TxnRequest.class, "0a00".repeat(max)).compare()).hasSize(max);
+        // The input is truncated, which a decoder would notice only at its end.
+        assertThatThrownBy(() -> decode(TxnRequest.class, "0a00".repeat(max) + "12020a00" + "0a"))
+                .hasMessage(EtcdError.TOO_MANY_OPS.text());
+        assertThatThrownBy(() -> parse(TxnRequest.class, "{\"compare\":[" + "{},".repeat(max + 1)))
+                .hasMessage(EtcdError.TOO_MANY_OPS.text());
     }
 
     @Test
