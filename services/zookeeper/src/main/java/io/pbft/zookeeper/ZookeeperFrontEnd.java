@@ -23,6 +23,8 @@ import io.pbft.protocol.Emitted;
 import io.pbft.protocol.Place;
 import io.pbft.protocol.service.Service;
 import io.pbft.transport.BufferLimit;
+import io.pbft.transport.HeapShares;
+import io.pbft.transport.PeriodicTask;
 import io.pbft.zookeeper.core.Effects;
 import io.pbft.zookeeper.core.FrontEnd;
 import io.pbft.zookeeper.core.ProcessInfo;
@@ -69,8 +71,8 @@ public final class ZookeeperFrontEnd implements AutoCloseable {
     private static final int TICK_MILLIS = 20;
     private static final int CONNECTIONS_MAX = 20_000;
 
-    /** The fraction of the heap that the tree may use. It is below one half because two copies exist during loading. */
-    private static final double TREE_HEAP_FRACTION = 0.4;
+    /** A connection has neither TLS nor HTTP, so it needs less memory than {@link BufferLimit} assumes. */
+    private static final int CONNECTION_BYTES = BufferLimit.CONNECTION_BYTES / 2;
 
     /** Reading from a client stops while this many bytes are waiting to be sent to it. */
     private static final int UNSENT_BYTES_MAX = 4 << 20;
@@ -84,6 +86,7 @@ public final class ZookeeperFrontEnd implements AutoCloseable {
     private final Channel listener;
     private final FrontEnd core;
     private final BufferLimit buffers;
+    private final long connectionsMax;
     private final Map<Long, ClientSocket> sockets = new HashMap<>();
 
     /** The sockets to flush in the next {@link #poll}. */
@@ -96,13 +99,17 @@ public final class ZookeeperFrontEnd implements AutoCloseable {
     private boolean pollQueued;
     private boolean stopped;
 
-    private ZookeeperFrontEnd(ClientConfig config, InetSocketAddress listen, BufferLimit buffers) throws IOException {
+    private ZookeeperFrontEnd(ClientConfig config, InetSocketAddress listen, HeapShares shares, BufferLimit buffers)
+            throws IOException {
         this.buffers = buffers;
+        this.connectionsMax = Math.min(CONNECTIONS_MAX, shares.connectionBytes() / CONNECTION_BYTES);
         Channel bound = null;
         try {
             bound = Acceptor.bind(group, listen, channel -> runOrStop(() -> accept(channel)));
             listener = bound;
-            client = PbftClient.connect(config.withCallbacks(Runnable::run));
+            client = PbftClient.connect(config.withCallbacks(Runnable::run)
+                    .withReceiveBytesMax(
+                            Math.clamp(shares.callBytes(), ClientConfig.RECEIVE_BYTES_MIN, config.receiveBytesMax())));
         } catch (IOException | RuntimeException e) {
             if (bound != null) {
                 bound.close();
@@ -112,9 +119,14 @@ public final class ZookeeperFrontEnd implements AutoCloseable {
         }
         SecureRandom random = new SecureRandom();
         long frontEndId = (random.nextLong() & Long.MAX_VALUE) | 1;
-        long treeBytesMax = (long) (TREE_HEAP_FRACTION * Runtime.getRuntime().maxMemory());
         core = new FrontEnd(
-                new FrontEnd.Settings(frontEndId, config.clientId(), treeBytesMax),
+                new FrontEnd.Settings(
+                        frontEndId,
+                        config.clientId(),
+                        shares.dataBytes(),
+                        shares.watchBytes(),
+                        shares.callBytes(),
+                        shares.connectionBytes() / 2),
                 () -> randomPassword(random),
                 new CoreEffects());
     }
@@ -126,13 +138,29 @@ public final class ZookeeperFrontEnd implements AutoCloseable {
      * @throws IOException if the address cannot be bound
      */
     public static ZookeeperFrontEnd start(ClientConfig config, InetSocketAddress listen) throws IOException {
-        return start(config, listen, new BufferLimit(Runtime.getRuntime().maxMemory() / 4));
+        return start(config, listen, Runtime.getRuntime().maxMemory());
     }
 
-    static ZookeeperFrontEnd start(ClientConfig config, InetSocketAddress listen, BufferLimit buffers)
+    /** Starts a front end that divides only {@code memoryBytes} of the heap, for an application that needs the rest. */
+    public static ZookeeperFrontEnd start(ClientConfig config, InetSocketAddress listen, long memoryBytes)
             throws IOException {
-        ZookeeperFrontEnd frontEnd = new ZookeeperFrontEnd(config, listen, buffers);
-        frontEnd.loop.scheduleWithFixedDelay(frontEnd::requestPoll, 0, TICK_MILLIS, TimeUnit.MILLISECONDS);
+        HeapShares shares = divide(memoryBytes);
+        return start(config, listen, shares, new BufferLimit(shares.connectionBytes()));
+    }
+
+    /** The tree has less than half, because two copies exist during loading. A cache can watch every node of a full tree. */
+    static HeapShares divide(long memoryBytes) {
+        return HeapShares.divide(memoryBytes, 40, 25, 10, 15);
+    }
+
+    static ZookeeperFrontEnd start(
+            ClientConfig config, InetSocketAddress listen, HeapShares shares, BufferLimit buffers) throws IOException {
+        ZookeeperFrontEnd frontEnd = new ZookeeperFrontEnd(config, listen, shares, buffers);
+        frontEnd.loop.scheduleWithFixedDelay(
+                new PeriodicTask("The front end's timer", frontEnd::requestPoll),
+                0,
+                TICK_MILLIS,
+                TimeUnit.MILLISECONDS);
         frontEnd.listener.config().setAutoRead(true);
         frontEnd.subscribe();
         return frontEnd;
@@ -226,10 +254,11 @@ public final class ZookeeperFrontEnd implements AutoCloseable {
     }
 
     private void accept(SocketChannel channel) {
-        if (sockets.size() >= CONNECTIONS_MAX) {
+        if (sockets.size() >= connectionsMax) {
             LOG.warn(
-                    "Rejected a connection because the limit of {} is reached. Start another front end.",
-                    CONNECTIONS_MAX);
+                    "Rejected a connection because the limit of {} is reached. Raise the heap size, or start another"
+                            + " front end.",
+                    connectionsMax);
             channel.close();
             return;
         }
@@ -237,6 +266,7 @@ public final class ZookeeperFrontEnd implements AutoCloseable {
         sockets.put(socket.number, socket);
         channel.config()
                 .setTcpNoDelay(true)
+                .setRecvByteBufAllocator(BufferLimit.smallReads())
                 .setWriteBufferWaterMark(new WriteBufferWaterMark(UNSENT_BYTES_MAX, UNSENT_BYTES_MAX));
         channel.pipeline().addLast(socket.decoder, socket);
         InetSocketAddress from = channel.remoteAddress();

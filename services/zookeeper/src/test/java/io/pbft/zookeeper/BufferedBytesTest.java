@@ -7,6 +7,7 @@ import io.pbft.replica.kv.KvStateMachine;
 import io.pbft.replica.service.Services;
 import io.pbft.testing.TestCluster;
 import io.pbft.transport.BufferLimit;
+import io.pbft.transport.HeapShares;
 import io.pbft.zookeeper.jute.JuteWriter;
 import io.pbft.zookeeper.tree.Acl;
 import io.pbft.zookeeper.tree.Id;
@@ -35,6 +36,7 @@ class BufferedBytesTest {
     private static final int CREATE = 1;
     private static final int GET_DATA = 4;
     private static final int PING = 11;
+    private static final HeapShares SHARES = ZookeeperFrontEnd.divide(128 << 20);
     private static final BufferLimit BUFFERS = new BufferLimit(600_000);
 
     private static TestCluster cluster;
@@ -45,7 +47,7 @@ class BufferedBytesTest {
         cluster = TestCluster.of(() -> Services.of(new KvStateMachine()).with(TreeRequest.SERVICE, new TreeMachine()))
                 .start();
         frontEnd = ZookeeperFrontEnd.start(
-                cluster.clientConfig(0), new InetSocketAddress(InetAddress.getLoopbackAddress(), 0), BUFFERS);
+                cluster.clientConfig(0), new InetSocketAddress(InetAddress.getLoopbackAddress(), 0), SHARES, BUFFERS);
     }
 
     @AfterAll
@@ -110,7 +112,8 @@ class BufferedBytesTest {
     @Test
     void pipelinedReadsMayReturnMoreThanTheLimit() throws IOException {
         InetSocketAddress any = new InetSocketAddress(InetAddress.getLoopbackAddress(), 0);
-        try (ZookeeperFrontEnd roomy = ZookeeperFrontEnd.start(cluster.clientConfig(0), any, new BufferLimit(6 << 20));
+        try (ZookeeperFrontEnd roomy =
+                        ZookeeperFrontEnd.start(cluster.clientConfig(0), any, SHARES, new BufferLimit(6 << 20));
                 Socket reader = openSession(roomy)) {
             pipeline(reader, createLargeNode(reader, "/b"), 500);
             DataInputStream in = new DataInputStream(reader.getInputStream());

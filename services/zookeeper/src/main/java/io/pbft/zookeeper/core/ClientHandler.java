@@ -41,7 +41,7 @@ final class ClientHandler {
 
     private final FrontEnd.Settings settings;
     private final FrontEnd.PasswordGenerator passwordGenerator;
-    private final Effects effects;
+    private final OutputGate effects;
     private final WriteQueue writes;
     private final Watches watches = new Watches();
     private final WatchLimit watchLimit;
@@ -72,7 +72,7 @@ final class ClientHandler {
     ClientHandler(
             FrontEnd.Settings settings,
             FrontEnd.PasswordGenerator passwordGenerator,
-            Effects effects,
+            OutputGate effects,
             WriteQueue writes,
             TreeMap<Long, Connection> connections,
             TrafficStats traffic,
@@ -90,7 +90,7 @@ final class ClientHandler {
         this.lastWriteId = lastWriteId;
         this.zxid = zxid;
         this.nowMillis = nowMillis;
-        this.watchLimit = new WatchLimit(watches, settings.treeBytesMax() / 8 * 5, effects);
+        this.watchLimit = new WatchLimit(watches, settings.watchBytesMax(), effects);
         this.reads = new ReadRequests(mirror, watches, this::sendMissedEvent, settings.client());
         mirror.sessionsOf(settings.frontEndId()).forEach(this::adoptSession);
     }
@@ -208,8 +208,10 @@ final class ClientHandler {
                         + " waiting for the cluster. Write more slowly, or give the front end a larger heap.");
                 close(connection);
             } else if (WriteRequests.isWrite(request.opcode)) {
-                Write write = new AclLimit(connection.authIds)
-                        .clearOversizedAcls(WriteRequests.read(request.opcode, request.bodyReader()));
+                JuteReader body = request.bodyReader();
+                request.frame = new byte[0];
+                Write write =
+                        new AclLimit(connection.authIds).clearOversizedAcls(WriteRequests.read(request.opcode, body));
                 submit(
                         new SessionWrite(
                                 ++lastWriteId, session.id, session.generation, List.copyOf(connection.authIds), write),
@@ -233,6 +235,8 @@ final class ClientHandler {
             Id id = DigestAuth.id(secret);
             if (!connection.authIds.contains(id)) {
                 connection.authIds.add(id);
+                connection.identityBytes +=
+                        Connection.REQUEST_OVERHEAD_BYTES + 2L * id.id().length();
             }
         }
         send(connection, Replies.headerOnly(Replies.AUTH_XID, zxid, known ? Errors.OK : Errors.AUTH_FAILED));
@@ -272,7 +276,7 @@ final class ClientHandler {
             // not advance yet, or its next attempt would skip the changes to the remaining watches.
             boolean restoresWatches = request.opcode == Opcodes.SET_WATCHES || request.opcode == Opcodes.SET_WATCHES_2;
             long replyZxid = restoresWatches ? request.bodyReader().i64() : zxid;
-            JuteWriter out = Replies.begin(request.xid, replyZxid, Errors.OK);
+            JuteWriter out = Replies.begin(request.xid, replyZxid, Errors.OK).limit(settings.outputBytesMax());
             reads.respond(connection, request.opcode, request.bodyReader(), out);
             return out.frame();
         } catch (TreeError e) {
@@ -503,7 +507,9 @@ final class ClientHandler {
     }
 
     private void send(Connection connection, ByteBuffer frame) {
-        if (!connection.closing) {
+        if (effects.isFull()) {
+            close(connection);
+        } else if (!connection.closing) {
             connection.lastSentMillis = nowMillis;
             connection.traffic.packetsSent++;
             traffic.packetsSent++;

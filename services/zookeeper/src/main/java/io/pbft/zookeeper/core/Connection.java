@@ -31,8 +31,11 @@ final class Connection {
         final int xid;
         final int opcode;
 
-        final byte[] frame;
+        final int bytes;
         final long receivedMillis;
+
+        /** Empty once a write has been decoded, because the write keeps its request even if the connection closes. */
+        byte[] frame;
 
         /** The error to reply with in the request's turn, or 0. */
         int error;
@@ -54,6 +57,7 @@ final class Connection {
             this.xid = xid;
             this.opcode = opcode;
             this.frame = frame;
+            this.bytes = REQUEST_OVERHEAD_BYTES + frame.length;
         }
 
         /** Returns a reader that is positioned after the request header. */
@@ -78,6 +82,9 @@ final class Connection {
 
     private long queuedBytes;
     final List<Id> authIds = new ArrayList<>();
+
+    /** The memory of the identities that the client has added. */
+    long identityBytes;
 
     /** Whether the connect request has been processed. */
     boolean connectReceived;
@@ -123,11 +130,11 @@ final class Connection {
 
     void addRequest(Request request) {
         requests.add(request);
-        queuedBytes += REQUEST_OVERHEAD_BYTES + request.frame.length;
+        queuedBytes += request.bytes;
     }
 
     void removeFirstRequest() {
-        queuedBytes -= REQUEST_OVERHEAD_BYTES + requests.remove().frame.length;
+        queuedBytes -= requests.remove().bytes;
     }
 
     long requestBytes() {

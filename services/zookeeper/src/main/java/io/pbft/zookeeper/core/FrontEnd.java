@@ -33,14 +33,22 @@ public final class FrontEnd {
     private static final int TIMEOUT_CHECK_MILLIS = 500;
 
     /**
-     * The identity and memory limit of a front end.
+     * The identity and memory limits of a front end.
      *
      * @param frontEndId a random positive number that identifies this run of the front end
      * @param client the front end's client ID in the cluster
-     * @param treeBytesMax the memory that the tree may use. Queued writes may have a quarter of this size, and
-     *     watches five eighths
+     * @param treeBytesMax the memory that the tree may use
+     * @param watchBytesMax the memory of all watches
+     * @param writeBytesMax the memory of the queued writes
+     * @param outputBytesMax the size of one reply, and of all output that waits for the lease
      */
-    public record Settings(long frontEndId, int client, long treeBytesMax) {}
+    public record Settings(
+            long frontEndId,
+            int client,
+            long treeBytesMax,
+            long watchBytesMax,
+            long writeBytesMax,
+            long outputBytesMax) {}
 
     /** Signals that the tree exceeds the front end's memory limit. */
     public static final class TreeTooLarge extends RuntimeException {
@@ -100,8 +108,8 @@ public final class FrontEnd {
         this.settings = settings;
         this.passwordGenerator = passwordGenerator;
         this.effects = effects;
-        this.gate = new OutputGate(effects);
-        this.writes = new WriteQueue(settings.frontEndId(), settings.treeBytesMax() / 4);
+        this.gate = new OutputGate(effects, settings.outputBytesMax());
+        this.writes = new WriteQueue(settings.frontEndId(), settings.writeBytesMax());
     }
 
     /** @param address the client's IP address in text form */
@@ -153,10 +161,10 @@ public final class FrontEnd {
         return from.paused;
     }
 
-    /** Returns the memory of a connection's outstanding requests. */
+    /** Returns the memory of a connection's outstanding requests and identities. */
     public long requestBytes(long connection) {
         Connection from = connections.get(connection);
-        return from == null ? 0 : from.requestBytes();
+        return from == null ? 0 : from.requestBytes() + from.identityBytes;
     }
 
     /** Processes the result of an operation or query. */

@@ -8,10 +8,18 @@ import java.util.ArrayDeque;
 final class OutputGate implements Effects {
     private final Effects effects;
     private final ArrayDeque<Runnable> bufferedOutput = new ArrayDeque<>();
+    private final long bytesMax;
+    private long bufferedBytes;
     private boolean open;
 
-    OutputGate(Effects effects) {
+    OutputGate(Effects effects, long bytesMax) {
         this.effects = effects;
+        this.bytesMax = bytesMax;
+    }
+
+    /** Returns whether the caller must close a connection instead of sending to it. No connection counts buffered output. */
+    boolean isFull() {
+        return !open && bufferedBytes > bytesMax;
     }
 
     boolean isOpen() {
@@ -20,6 +28,7 @@ final class OutputGate implements Effects {
 
     void setOpen(boolean opened) {
         open = opened;
+        bufferedBytes = open ? 0 : bufferedBytes;
         while (open && !bufferedOutput.isEmpty()) {
             bufferedOutput.remove().run();
         }
@@ -35,6 +44,7 @@ final class OutputGate implements Effects {
 
     @Override
     public void send(long connection, ByteBuffer frame) {
+        bufferedBytes += open ? 0 : Connection.REQUEST_OVERHEAD_BYTES + frame.capacity();
         whenOpen(() -> effects.send(connection, frame));
     }
 

@@ -35,6 +35,7 @@ final class WriteQueue {
     private final long frontEndId;
     private final long bytesMax;
     private long queuedBytes;
+    private long queuedObjects;
     private final ArrayDeque<QueuedWrite> queuedWrites = new ArrayDeque<>();
     private final ArrayDeque<QueuedWrite> resumptions = new ArrayDeque<>();
     private List<SessionWrite> writesInFlight = List.of();
@@ -69,18 +70,31 @@ final class WriteQueue {
     }
 
     private long memoryBytes() {
-        return queuedBytes + (long) (queuedWrites.size() + resumptions.size()) * Connection.REQUEST_OVERHEAD_BYTES;
+        return queuedBytes + queuedObjects * Connection.REQUEST_OVERHEAD_BYTES;
+    }
+
+    /** Counts the parts of a multi and the entries of an ACL, which need far more memory than their encoding. */
+    private static int objectsOf(Write write) {
+        return switch (write) {
+            case Write.Multi(List<Write> parts) ->
+                1 + parts.stream().mapToInt(WriteQueue::objectsOf).sum();
+            case Write.Create create -> Math.max(1, create.acl().size());
+            case Write.SetAcl set -> Math.max(1, set.acl().size());
+            default -> 1;
+        };
     }
 
     /** @param bytes the size that {@link TreeRequest#sizeOf} returned */
     void add(SessionWrite write, int bytes) {
         (write.write() instanceof Write.MoveSession ? resumptions : queuedWrites).add(new QueuedWrite(write, bytes));
         queuedBytes += bytes;
+        queuedObjects += objectsOf(write.write());
     }
 
     private QueuedWrite removeFirst(ArrayDeque<QueuedWrite> queue) {
         QueuedWrite first = queue.remove();
         queuedBytes -= first.bytes();
+        queuedObjects -= objectsOf(first.write().write());
         return first;
     }
 

@@ -16,7 +16,7 @@ import java.util.Optional;
  * against the remaining input before memory is allocated. Not thread-safe.
  */
 public final class JuteReader {
-    /** Signals that the input is truncated or contains an impossible length. */
+    /** Signals that the input is truncated or contains an impossible length, or that a reply is too large. */
     public static final class Malformed extends RuntimeException {
         private static final long serialVersionUID = 1L;
 

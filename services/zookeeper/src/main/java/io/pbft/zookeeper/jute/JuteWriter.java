@@ -13,8 +13,12 @@ import java.util.Optional;
 
 /** Encodes one length-prefixed Jute frame. Not thread-safe. */
 public final class JuteWriter {
+    /** Keeps a frame and its next write within the range of an array. */
+    private static final int LIMIT_MAX = 1 << 30;
+
     private byte[] buffer;
     private int size = Integer.BYTES;
+    private int bytesMax = Integer.MAX_VALUE;
 
     public JuteWriter() {
         this(128);
@@ -23,6 +27,13 @@ public final class JuteWriter {
     /** @param bytes the initial capacity */
     JuteWriter(int bytes) {
         this.buffer = new byte[Integer.BYTES + bytes];
+    }
+
+    /** Makes a write throw {@link JuteReader.Malformed} before the frame grows beyond this size. */
+    @CanIgnoreReturnValue
+    public JuteWriter limit(long bytes) {
+        bytesMax = (int) Math.min(bytes, LIMIT_MAX);
+        return this;
     }
 
     /** Returns the finished frame. The writer must not be used afterwards. */
@@ -109,8 +120,10 @@ public final class JuteWriter {
 
     private void ensureCapacity(int bytes) {
         int needed = Math.addExact(size, bytes);
-        if (needed > buffer.length) {
-            buffer = Arrays.copyOf(buffer, Math.max(needed, 2 * buffer.length));
+        if (needed > bytesMax) {
+            throw new JuteReader.Malformed("the reply exceeds " + bytesMax + " bytes");
+        } else if (needed > buffer.length) {
+            buffer = Arrays.copyOf(buffer, Math.clamp(2L * buffer.length, needed, bytesMax));
         }
     }
 }

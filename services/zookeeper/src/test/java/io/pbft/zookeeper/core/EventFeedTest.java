@@ -29,7 +29,7 @@ class EventFeedTest {
 
     private FrontEnd newFrontEnd(long treeBytesMax) {
         return new FrontEnd(
-                new FrontEnd.Settings(1, 0, treeBytesMax), () -> Bytes.wrap(new byte[16]), new FakeCluster());
+                FrontEndDriver.settings(1, 0, treeBytesMax), () -> Bytes.wrap(new byte[16]), new FakeCluster());
     }
 
     /** Plays the replicas. Their responses are delivered by {@link #settle}. */

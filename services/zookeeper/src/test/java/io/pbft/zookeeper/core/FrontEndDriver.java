@@ -46,7 +46,13 @@ final class FrontEndDriver implements Effects {
     }
 
     FrontEndDriver(long treeBytesMax) {
-        frontEnd = new FrontEnd(new FrontEnd.Settings(1, 0, treeBytesMax), () -> Bytes.wrap(new byte[16]), this);
+        frontEnd = new FrontEnd(settings(1, 0, treeBytesMax), () -> Bytes.wrap(new byte[16]), this);
+    }
+
+    /** Returns limits in the same proportion to the tree as in a server. */
+    static FrontEnd.Settings settings(long frontEndId, int client, long treeBytesMax) {
+        return new FrontEnd.Settings(
+                frontEndId, client, treeBytesMax, treeBytesMax / 8 * 5, treeBytesMax / 4, treeBytesMax / 16 * 3);
     }
 
     long connect(String address) {
@@ -122,6 +128,14 @@ final class FrontEndDriver implements Effects {
         for (long end = now + millis; now < end; ) {
             now += 20;
             frontEnd.tick(now);
+            settle();
+        }
+    }
+
+    /** Executes the writes of sessions ahead of the delayed heartbeats. */
+    void executeSessionWrites() {
+        while (!sessionWrites.isEmpty()) {
+            sessionWrites.remove().run();
             settle();
         }
     }

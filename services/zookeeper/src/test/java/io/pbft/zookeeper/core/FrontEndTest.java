@@ -10,6 +10,7 @@ import io.pbft.zookeeper.tree.Acl;
 import io.pbft.zookeeper.tree.Id;
 import io.pbft.zookeeper.tree.internal.Errors;
 import java.util.ArrayList;
+import java.util.Collections;
 import java.util.List;
 import java.util.Optional;
 import java.util.stream.Stream;
@@ -81,6 +82,56 @@ class FrontEndTest {
         assertThat(driver.nextReply(client).xid()).as("the watch notification").isEqualTo(-1);
         assertThat(driver.nextReply(client).error()).isZero();
         assertThat(driver.hasReply(client)).isFalse();
+    }
+
+    @Test
+    void readOnlyMultiFailsBeforeItsReplyExceedsTheLimit() {
+        FrontEndDriver small = new FrontEndDriver(1_000_000);
+        long reader = small.openSession();
+        small.call(reader, create("/a", OPEN));
+        small.call(reader, setData("/a", Bytes.wrap(new byte[50_000])));
+        for (int parts : List.of(3, 4)) {
+            JuteWriter multi = small.request(Opcodes.MULTI_READ);
+            for (int i = 0; i < parts; i++) {
+                multi.i32(Opcodes.GET_DATA).bool(false).i32(-1).string("/a").bool(false);
+            }
+            assertThat(small.call(reader, multi.i32(-1).bool(true).i32(-1)).error())
+                    .isEqualTo(parts == 3 ? Errors.OK : Errors.MARSHALLING_ERROR);
+        }
+        assertThat(small.closed).isEmpty();
+    }
+
+    @Test
+    void repliesThatWaitForTheLeaseAreLimited() {
+        FrontEndDriver small = new FrontEndDriver(1_000_000);
+        long reader = small.openSession();
+        long idle = small.openSession();
+        small.call(reader, create("/a", OPEN));
+        small.call(reader, setData("/a", Bytes.wrap(new byte[50_000])));
+        small.delayWrites = true;
+        small.deliver(reader, create("/b", OPEN));
+        small.settle();
+        for (int i = 0; i < 100; i++) {
+            small.deliver(reader, read(Opcodes.GET_DATA, "/a", false));
+        }
+        small.advance(5_000);
+        small.executeSessionWrites();
+        small.delayWrites = false;
+        small.advance(1_000);
+        assertThat(small.closed).containsExactly(reader).doesNotContain(idle);
+    }
+
+    @Test
+    void identitiesAndAclEntriesCountWithTheirObjects() {
+        FrontEndDriver small = new FrontEndDriver(1_000_000);
+        long writer = small.openSession();
+        Optional<Bytes> secret = Optional.of(Bytes.utf8("u".repeat(1_000) + ":password"));
+        small.call(writer, small.request(Opcodes.AUTH).i32(0).string(Id.DIGEST).buffer(secret));
+        assertThat(small.frontEnd.requestBytes(writer)).isGreaterThan(1_000);
+
+        small.deliver(writer, create("/a", Collections.nCopies(2_500, OPEN.get(0))));
+        small.deliver(writer, create("/b", OPEN));
+        assertThat(small.closed).containsExactly(writer);
     }
 
     @Test

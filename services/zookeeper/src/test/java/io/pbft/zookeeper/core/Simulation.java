@@ -106,7 +106,7 @@ final class Simulation {
         private FrontEnd begin() {
             run++;
             long mine = run;
-            FrontEnd.Settings settings = new FrontEnd.Settings(100 + speakers++, client, Long.MAX_VALUE);
+            FrontEnd.Settings settings = FrontEndDriver.settings(100 + speakers++, client, Long.MAX_VALUE);
             FrontEnd begun = new FrontEnd(
                     settings,
                     () -> {
