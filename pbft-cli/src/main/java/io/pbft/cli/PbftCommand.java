@@ -124,6 +124,8 @@ public final class PbftCommand implements Callable<Integer>, CommandRunner {
         }
         if (isDaemon(command)) {
             ShutdownSignal.ignoreHangup();
+            // By default, each request to the JDK's HTTP server may have 380 KiB of headers, even without a token.
+            System.getProperties().putIfAbsent("sun.net.httpserver.maxReqHeaderSize", "32768");
         }
     }
 

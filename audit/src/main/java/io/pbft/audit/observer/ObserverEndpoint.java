@@ -18,9 +18,12 @@ import io.pbft.replica.ledger.proof.ProofFile;
 import io.pbft.replica.server.admin.AdminEndpoint;
 import io.pbft.replica.server.admin.BearerToken;
 import io.pbft.replica.server.admin.RequestThreads;
+import io.pbft.transport.HeapShares;
 import java.io.IOException;
 import java.io.InputStream;
+import java.io.OutputStream;
 import java.net.InetSocketAddress;
+import java.nio.channels.Channels;
 import java.nio.charset.StandardCharsets;
 import java.time.Duration;
 import java.util.List;
@@ -48,8 +51,21 @@ import org.slf4j.LoggerFactory;
 public final class ObserverEndpoint implements AutoCloseable {
     private static final Logger LOG = LoggerFactory.getLogger(ObserverEndpoint.class);
 
+    /** The share for data is left to the replay, and to the few proofs and searches that {@link Lookups} runs at once. */
+    private static final HeapShares SHARES =
+            HeapShares.divide(Runtime.getRuntime().maxMemory(), 40, 0, 20, 30);
+
+    /** The headers of a request, a chunk, and their copies. */
+    private static final int REQUEST_BYTES = 384 << 10;
+
+    /** The largest receipt or value, and its copies. */
+    private static final int LARGE_LOOKUP_BYTES = 4 << 20;
+
+    /** JSON contains a value as hexadecimal digits and as escaped text. */
+    private static final int JSON_BYTES_PER_BYTE = 8;
+
     /** One reader of the ledger has up to 80 requests in flight. */
-    private static final int CONCURRENT_REQUESTS_MAX = 256;
+    private static final int CONCURRENT_REQUESTS_MAX = Math.clamp(SHARES.connectionBytes() / REQUEST_BYTES, 96, 256);
 
     private static final int DISK_THREADS = 4;
 
@@ -59,7 +75,7 @@ public final class ObserverEndpoint implements AutoCloseable {
     private static final Duration REQUEST_TIMEOUT = Duration.ofSeconds(30);
 
     /** The number of lookups that may hold a receipt or value above {@link #CHUNK_BYTES}. Further ones get 503. */
-    public static final int LARGE_LOOKUPS_MAX = 32;
+    public static final int LARGE_LOOKUPS_MAX = Math.clamp(SHARES.callBytes() / LARGE_LOOKUP_BYTES, 1, 32);
 
     private static final Pattern RANGE = Pattern.compile("bytes=([0-9]{1,18})-([0-9]{0,18})");
     private static final String HEALTH = "health/live";
@@ -212,8 +228,12 @@ public final class ObserverEndpoint implements AutoCloseable {
         }
         try (Reservation reservation = new Reservation()) {
             switch (name) {
-                case "key" -> sendJson(exchange, key(query, reservation).toJson());
-                case "proof/key" -> sendProof(exchange, key(query, reservation).proof(), query);
+                case "key" ->
+                    sendJson(
+                            exchange,
+                            key(query, reservation, JSON_BYTES_PER_BYTE).toJson());
+                case "proof/key" ->
+                    sendProof(exchange, key(query, reservation, 1).proof(), query);
                 case "history" -> sendJson(exchange, lookups.history(query));
                 case "receipt" -> sendJson(exchange, Lookups.describe(receipt(exchange, reservation)));
                 case "proof/inclusion" -> sendProof(exchange, receipt(exchange, reservation), query);
@@ -222,9 +242,10 @@ public final class ObserverEndpoint implements AutoCloseable {
         }
     }
 
-    private KeyLookup key(Map<String, String> query, Reservation reservation) throws InterruptedException {
+    private KeyLookup key(Map<String, String> query, Reservation reservation, int expansion)
+            throws InterruptedException {
         KeyLookup found = lookups.key(query);
-        ProvenKey.of(found.proof()).value().ifPresent(value -> reservation.cover(value.size()));
+        ProvenKey.of(found.proof()).value().ifPresent(value -> reservation.cover(expansion * value.size()));
         return found;
     }
 
@@ -247,7 +268,7 @@ public final class ObserverEndpoint implements AutoCloseable {
         }
         exchange.getResponseHeaders().set("Content-Type", BINARY);
         if (sendHeaders(exchange, 200, 0)) {
-            new LedgerProver(this::read).write(proof, Long.parseLong(fromEra), exchange.getResponseBody());
+            new LedgerProver(this::read).write(proof, Long.parseLong(fromEra), body(exchange));
         }
     }
 
@@ -279,11 +300,16 @@ public final class ObserverEndpoint implements AutoCloseable {
             return;
         }
         for (long offset = start; !chunk.isEmpty(); ) {
-            exchange.getResponseBody().write(chunk.toByteArray());
+            body(exchange).write(chunk.toByteArray());
             offset += chunk.size();
             int length = (int) Math.min(CHUNK_BYTES, end - offset);
             chunk = length == 0 ? Bytes.EMPTY : LedgerReader.await(read(name, offset, length));
         }
+    }
+
+    /** Splits large writes, because the JDK's server keeps a buffer of twice the largest write for each connection. */
+    private static OutputStream body(HttpExchange exchange) {
+        return Channels.newOutputStream(Channels.newChannel(exchange.getResponseBody()));
     }
 
     private static void sendJson(HttpExchange exchange, ObjectNode document) throws IOException {
@@ -303,7 +329,7 @@ public final class ObserverEndpoint implements AutoCloseable {
     private static void send(HttpExchange exchange, int status, String type, byte[] body) throws IOException {
         exchange.getResponseHeaders().set("Content-Type", type);
         if (sendHeaders(exchange, status, body.length)) {
-            exchange.getResponseBody().write(body);
+            body(exchange).write(body);
             exchange.getResponseBody().flush();
         }
     }
