@@ -3,8 +3,8 @@ package io.pbft.crypto;
 import io.pbft.crypto.io.DurableFiles;
 import io.pbft.crypto.io.Secrets;
 import io.pbft.crypto.io.TextFiles;
+import io.pbft.crypto.io.WholeFiles;
 import java.io.IOException;
-import java.io.InputStream;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.AccessDeniedException;
 import java.nio.file.FileAlreadyExistsException;
@@ -339,13 +339,8 @@ public final class KeyFiles {
     }
 
     private static String readBounded(Path file, String kind) {
-        try (InputStream in = Files.newInputStream(file)) {
-            byte[] content = in.readNBytes(FILE_BYTES_MAX + 1);
-            if (content.length > FILE_BYTES_MAX) {
-                throw new KeyFileException("the " + kind + " key file " + file + " is larger than " + FILE_BYTES_MAX
-                        + " bytes, so it cannot be a key");
-            }
-            return TextFiles.decode(content);
+        try {
+            return TextFiles.decode(WholeFiles.read(file, FILE_BYTES_MAX));
         } catch (NoSuchFileException e) {
             throw new KeyFileException("the " + kind + " key file " + file + " does not exist", e);
         } catch (IOException e) {

@@ -1,9 +1,8 @@
 package io.pbft.crypto;
 
 import io.pbft.crypto.io.TextFiles;
+import io.pbft.crypto.io.WholeFiles;
 import java.io.IOException;
-import java.io.InputStream;
-import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.Base64;
 import java.util.List;
@@ -45,13 +44,7 @@ public final class PublicKeyFormats {
      * @throws IllegalArgumentException if the file does not contain exactly one valid Ed25519 public key
      */
     public static PublicKey read(Path file) throws IOException {
-        byte[] content;
-        try (InputStream in = Files.newInputStream(file)) {
-            content = in.readNBytes(FILE_BYTES_MAX + 1);
-        }
-        if (content.length > FILE_BYTES_MAX) {
-            throw new IllegalArgumentException("a public key file has at most " + FILE_BYTES_MAX + " bytes");
-        }
+        byte[] content = WholeFiles.read(file, FILE_BYTES_MAX);
         return keyAfter(DER_PREFIX, Bytes.wrap(content)).orElseGet(() -> parse(TextFiles.decode(content)));
     }
 

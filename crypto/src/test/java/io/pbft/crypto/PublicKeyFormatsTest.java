@@ -4,6 +4,7 @@ import static java.nio.charset.StandardCharsets.UTF_16BE;
 import static java.nio.charset.StandardCharsets.UTF_16LE;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatIOException;
 import static org.assertj.core.api.Assertions.assertThatIllegalArgumentException;
 
 import java.io.IOException;
@@ -106,8 +107,6 @@ class PublicKeyFormatsTest {
                         .as(text)
                         .isThrownBy(() -> PublicKeyFormats.parse(text))
                         .withMessageContaining(cause));
-        assertThatIllegalArgumentException()
-                .isThrownBy(() -> read(new byte[20_000]))
-                .withMessageContaining("at most");
+        assertThatIOException().isThrownBy(() -> read(new byte[20_000])).withMessageContaining("larger than");
     }
 }

@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.pbft.cli.cluster.ClusterDirectory;
 import io.pbft.replica.server.net.FreePorts;
+import java.io.RandomAccessFile;
 import java.net.InetAddress;
 import java.net.ServerSocket;
 import java.nio.file.Files;
@@ -58,6 +59,21 @@ class BadInputTest {
         }
         refused(CommandRun.of("replica", "--dir", file, "--id", 0), file + " is a file, not a directory");
         refused(CommandRun.of("get", "--dir", file, "k"), file + " is a file, not a directory");
+    }
+
+    /** No array can hold the file, so a command that reads it first fails with an OutOfMemoryError. */
+    @Test
+    void rejectsAnOversizedFileWithoutLoadingIt() throws Exception {
+        Path huge = temp.resolve("huge");
+        try (RandomAccessFile sparse = new RandomAccessFile(huge.toFile(), "rw")) {
+            sparse.setLength(3L << 30);
+        }
+        Path config = dir.resolve("cluster.json");
+        Path host = temp.resolve("host");
+        refused(CommandRun.of("replica", "--dir", host, "--pack", huge), huge + ": it is larger than");
+        refused(CommandRun.of("verify", "--config", config, huge), huge + ": it is larger than");
+        refused(CommandRun.of("verify", "--config", huge, config), "it is larger than");
+        assertThat(host).doesNotExist();
     }
 
     @Test

@@ -4,6 +4,7 @@ import io.pbft.crypto.Digest;
 import io.pbft.crypto.PublicKey;
 import io.pbft.crypto.SignatureScheme;
 import io.pbft.crypto.io.DurableFiles;
+import io.pbft.crypto.io.WholeFiles;
 import io.pbft.protocol.codec.ClusterConfigJson;
 import io.pbft.protocol.governance.Charter;
 import io.pbft.protocol.membership.ClusterConfigRules;
@@ -12,7 +13,6 @@ import io.pbft.protocol.membership.RecoveryAgentIds;
 import io.pbft.protocol.wire.Addresses;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
-import java.nio.file.Files;
 import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
 import java.util.List;
@@ -195,10 +195,7 @@ public record ClusterConfig(
      */
     public static ClusterConfig read(Path file, SignatureScheme scheme) {
         try {
-            if (Files.size(file) > FILE_BYTES_MAX) {
-                throw new ConfigException(file.toString(), "", "expected at most " + FILE_BYTES_MAX + " bytes");
-            }
-            return parse(file.toString(), Files.readAllBytes(file), scheme);
+            return parse(file.toString(), WholeFiles.read(file, FILE_BYTES_MAX), scheme);
         } catch (NoSuchFileException e) {
             throw new ConfigException(file.toString(), "", "there is no such file; \"pbft init\" makes one");
         } catch (IOException e) {

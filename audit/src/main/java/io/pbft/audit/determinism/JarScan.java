@@ -1,6 +1,7 @@
 package io.pbft.audit.determinism;
 
 import io.pbft.client.admin.internal.review.ScannedJar;
+import io.pbft.crypto.io.WholeFiles;
 import io.pbft.protocol.membership.FeatureLevel;
 import io.pbft.replica.host.HostedJar;
 import io.pbft.replica.host.environment.JarEnvironment;
@@ -203,7 +204,7 @@ public final class JarScan {
     static byte[] read(ZipFile jar, String name) throws IOException {
         ZipEntry entry = jar.getEntry(name);
         try (InputStream in = entry == null ? InputStream.nullInputStream() : jar.getInputStream(entry)) {
-            return in.readAllBytes();
+            return WholeFiles.read(in, HostedJar.BYTES_MAX);
         }
     }
 

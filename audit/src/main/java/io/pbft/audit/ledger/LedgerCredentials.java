@@ -1,6 +1,7 @@
 package io.pbft.audit.ledger;
 
 import io.pbft.crypto.io.TextFiles;
+import io.pbft.crypto.io.WholeFiles;
 import io.pbft.replica.ledger.location.HttpCredential;
 import io.pbft.support.CliException;
 import io.pbft.support.text.Phrases;
@@ -82,11 +83,7 @@ public final class LedgerCredentials implements Supplier<HttpCredential> {
 
     private static String read(String file) {
         try (InputStream in = new FileInputStream(file)) {
-            byte[] content = in.readNBytes(FILE_BYTES_MAX + 1);
-            if (content.length > FILE_BYTES_MAX) {
-                throw CliException.usage("cannot read the credentials in " + file + ": the file exceeds 1 MiB");
-            }
-            return TextFiles.decode(content);
+            return TextFiles.decode(WholeFiles.read(in, FILE_BYTES_MAX));
         } catch (IOException e) {
             // The variable may hold a secret by mistake, and the exception repeats its value.
             throw CliException.usage("cannot read the file that " + FILE_VARIABLE + " names: "

@@ -10,8 +10,6 @@ import io.pbft.protocol.Limits;
 import io.pbft.protocol.service.Service;
 import io.pbft.support.CliException;
 import io.pbft.support.text.ArgumentBytes;
-import java.io.IOException;
-import java.io.InputStream;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.time.Instant;
@@ -68,11 +66,6 @@ final class ReceiptQuestion {
         if (requestText.isPresent()) {
             throw CliException.usage("expected --request or --request-file, found both");
         }
-        InputFile file = new InputFile(requestFile.get());
-        try (InputStream in = file.open()) {
-            return Optional.of(Bytes.wrap(in.readNBytes(Limits.OPERATION_BYTES_MAX + 1)));
-        } catch (IOException e) {
-            throw file.readError(e);
-        }
+        return Optional.of(new InputFile(requestFile.get()).readStart(Limits.OPERATION_BYTES_MAX + 1));
     }
 }

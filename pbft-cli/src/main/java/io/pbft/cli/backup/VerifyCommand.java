@@ -8,6 +8,7 @@ import io.pbft.cli.support.InputFile;
 import io.pbft.client.Receipt;
 import io.pbft.crypto.Bytes;
 import io.pbft.crypto.Ed25519;
+import io.pbft.crypto.io.WholeFiles;
 import io.pbft.protocol.ClusterConfig;
 import io.pbft.protocol.Era;
 import io.pbft.protocol.MalformedMessage;
@@ -58,7 +59,9 @@ import picocli.CommandLine.Spec;
         })
 public final class VerifyCommand implements Callable<Integer> {
     /** Two frames of the maximum size, plus a margin. */
-    private static final int FILE_BYTES_MAX = 72 << 20;
+    private static final int EVIDENCE_BYTES_MAX = 72 << 20;
+
+    private static final int MAGIC_BYTES_MAX = 64;
 
     private static final Bytes RECEIPT_MAGIC = Bytes.utf8("PBFTRCPT");
 
@@ -124,11 +127,10 @@ public final class VerifyCommand implements Callable<Integer> {
             if (isProof) {
                 return ProofCheck.verify(eras.trustedConfig(), in, headFile.map(HeadFile::read));
             }
-            Bytes content = Bytes.wrap(in.readNBytes(FILE_BYTES_MAX + 1));
-            if (content.size() > FILE_BYTES_MAX) {
-                throw CliException.usage(input + " is too large to be a receipt or evidence");
-            }
-            return Equivocation.hasMagic(content)
+            boolean isEvidence = Equivocation.hasMagic(InputFile.peek(in, MAGIC_BYTES_MAX));
+            Bytes content =
+                    Bytes.wrap(WholeFiles.read(in, isEvidence ? EVIDENCE_BYTES_MAX : ProofFile.CONTENT_BYTES_MAX));
+            return isEvidence
                     ? ReceiptProofFile.read(input, err, history -> verifyEvidence(eras, content, history))
                     : verifyReceipt(
                             ReceiptProofFile.read(input, err, history -> signingConfig(eras, content, history)),

@@ -7,6 +7,7 @@ import io.pbft.crypto.Bytes;
 import io.pbft.crypto.Ed25519;
 import io.pbft.crypto.KeyFiles;
 import io.pbft.crypto.io.DurableFiles;
+import io.pbft.crypto.io.WholeFiles;
 import io.pbft.protocol.ClusterConfig;
 import io.pbft.protocol.wire.Addresses;
 import io.pbft.replica.server.ReplicaFolder;
@@ -34,6 +35,9 @@ import org.jspecify.annotations.Nullable;
  */
 public final class ReplicaPack {
     private static final ObjectMapper JSON = new ObjectMapper();
+
+    /** Fits two configurations with the maximum number of clients. */
+    private static final int FILE_BYTES_MAX = 64 << 20;
 
     private ReplicaPack() {}
 
@@ -244,7 +248,13 @@ public final class ReplicaPack {
     }
 
     private static JsonNode read(Path file) throws IOException {
-        JsonNode pack = JSON.readTree(Files.readAllBytes(file));
+        byte[] content;
+        try {
+            content = WholeFiles.read(file, FILE_BYTES_MAX);
+        } catch (IOException e) {
+            throw CliException.usage("--pack: cannot read " + file + ": " + Phrases.describeFileError(e), e);
+        }
+        JsonNode pack = JSON.readTree(content);
         if (!pack.path("replica").isInt()
                 || !(pack.path("privateKey").isTextual() || PublicPack.isPublicPack(pack))
                 || !pack.path("cluster").isTextual()) {

@@ -12,8 +12,6 @@ import io.pbft.gateway.Payloads;
 import io.pbft.support.CliException;
 import io.pbft.support.Exit;
 import io.pbft.support.text.TerminalText;
-import java.io.IOException;
-import java.io.InputStream;
 import java.io.PrintWriter;
 import java.nio.file.Path;
 import java.util.Optional;
@@ -133,7 +131,7 @@ public final class CallCommand implements Callable<Integer> {
             Bytes payload = Optional.ofNullable(argument)
                     .filter(word -> !word.equals("-"))
                     .map(encoding.orElse(Encoding.TEXT)::decode)
-                    .orElseGet(() -> read(new InputFile(file.orElse(Path.of("-"))), bytesMax + 1));
+                    .orElseGet(() -> new InputFile(file.orElse(Path.of("-"))).readStart(bytesMax + 1));
             if (payload.size() > bytesMax) {
                 throw new IllegalArgumentException("the operation has more than " + bytesMax + " bytes");
             }
@@ -148,14 +146,6 @@ public final class CallCommand implements Callable<Integer> {
             return Payloads.requireJson(payload);
         } catch (IllegalArgumentException e) {
             throw CliException.usage(e.getMessage() + ". Nothing was sent. For other formats, add --encoding", e);
-        }
-    }
-
-    private static Bytes read(InputFile input, int bytes) {
-        try (InputStream in = input.open()) {
-            return Bytes.wrap(in.readNBytes(bytes));
-        } catch (IOException e) {
-            throw input.readError(e);
         }
     }
 }

@@ -103,20 +103,14 @@ final class RepairReview {
     }
 
     static RepairFile read(Path path, ClusterConfig cluster) {
-        InputFile input = new InputFile(path);
-        try (InputStream in = input.open()) {
-            if (input.isRegularFile() && Files.size(path) > FILE_BYTES_MAX) {
-                throw TextBlock.error(path, "a repair file has at most 1 GiB. Check the name, or ask for a new copy");
-            }
-            RepairFile file = RepairFile.decode(Bytes.wrap(in.readNBytes(FILE_BYTES_MAX)));
+        try {
+            RepairFile file = RepairFile.decode(Bytes.wrap(new InputFile(path).readAll(FILE_BYTES_MAX)));
             if (!file.repair().clusterId().equals(cluster.clusterId())) {
                 throw CliException.failed("cannot use " + path + ", because it repairs a different cluster");
             }
             return file;
         } catch (MalformedMessage e) {
             throw TextBlock.error(path, AsciiText.escape(String.valueOf(e.getMessage())) + ". Ask for a new copy");
-        } catch (IOException e) {
-            throw input.readError(e);
         }
     }
 

@@ -6,6 +6,7 @@ import io.pbft.cli.support.RiskOptions;
 import io.pbft.client.admin.internal.review.AsciiText;
 import io.pbft.client.admin.internal.review.Review;
 import io.pbft.crypto.Digest;
+import io.pbft.crypto.io.WholeFiles;
 import io.pbft.protocol.ClusterConfig.ReplicaInfo;
 import io.pbft.protocol.Quorum;
 import io.pbft.protocol.Rights;
@@ -28,6 +29,8 @@ import java.util.stream.Collectors;
 
 /** Collects the description that a reviewer reads. It prints only ASCII, so no value can hide or imitate other text. */
 final class ReviewText {
+    private static final int TRIAL_BYTES_MAX = 16 << 20;
+
     private final List<String> lines = new ArrayList<>();
     private final Set<String> notes = new LinkedHashSet<>();
     private final List<JarVersion> jars = new ArrayList<>();
@@ -108,7 +111,7 @@ final class ReviewText {
         }
         JsonNode trial;
         try {
-            trial = new ObjectMapper().readTree(file.get().toFile());
+            trial = new ObjectMapper().readTree(WholeFiles.read(file.get(), TRIAL_BYTES_MAX));
         } catch (IOException e) {
             throw CliException.usage(
                     "--trial: cannot read " + file.get() + ". Pass the output of 'pbft service try --json'", e);

@@ -10,7 +10,6 @@ import io.pbft.protocol.MalformedMessage;
 import io.pbft.support.CliException;
 import io.pbft.support.text.Phrases;
 import java.io.IOException;
-import java.io.InputStream;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.FileAlreadyExistsException;
 import java.nio.file.Path;
@@ -157,16 +156,7 @@ record TextBlock(Kind kind, Bytes content) {
     }
 
     static byte[] readBounded(Path file) {
-        InputFile input = new InputFile(file);
-        try (InputStream in = input.open()) {
-            byte[] bytes = in.readNBytes(FILE_BYTES_MAX + 1);
-            if (bytes.length > FILE_BYTES_MAX) {
-                throw error(file, "it is larger than " + FILE_BYTES_MAX + " bytes");
-            }
-            return bytes;
-        } catch (IOException e) {
-            throw input.readError(e);
-        }
+        return new InputFile(file).readAll(FILE_BYTES_MAX);
     }
 
     static void writeNew(Path file, byte[] bytes, FileAttribute<?>... attributes) {

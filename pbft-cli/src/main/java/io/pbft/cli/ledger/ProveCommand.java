@@ -21,8 +21,6 @@ import io.pbft.replica.table.RowName;
 import io.pbft.support.CliException;
 import io.pbft.support.Exit;
 import io.pbft.support.text.TerminalText;
-import java.io.IOException;
-import java.io.InputStream;
 import java.io.PrintWriter;
 import java.io.UncheckedIOException;
 import java.nio.file.Path;
@@ -160,13 +158,11 @@ final class ProveCommand implements Callable<Integer> {
     }
 
     private static LedgerProof proveInclusion(LedgerProver prover, InputFile file) {
-        try (InputStream in = file.open()) {
-            Receipt receipt = Receipt.decode(Bytes.wrap(in.readNBytes(ProofFile.CONTENT_BYTES_MAX)));
+        try {
+            Receipt receipt = Receipt.decode(Bytes.wrap(file.readAll(ProofFile.CONTENT_BYTES_MAX)));
             return prover.inclusion(receipt.leaf(), receipt.operation(), receipt.result());
         } catch (Receipt.MalformedReceipt e) {
             throw CliException.usage("cannot read " + file + ": " + e.getMessage(), e);
-        } catch (IOException e) {
-            throw file.readError(e);
         }
     }
 

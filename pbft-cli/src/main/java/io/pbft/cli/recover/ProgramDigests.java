@@ -1,6 +1,7 @@
 package io.pbft.cli.recover;
 
 import io.pbft.crypto.io.TextFiles;
+import io.pbft.crypto.io.WholeFiles;
 import io.pbft.support.CliException;
 import io.pbft.support.text.Phrases;
 import java.io.IOException;
@@ -19,6 +20,7 @@ import java.util.regex.Pattern;
 
 /** The trusted SHA-256 digests of the installed program, in the format that {@code sha256sum} writes. */
 final class ProgramDigests {
+    private static final int FILE_BYTES_MAX = 1 << 20;
     private static final Pattern LINE = Pattern.compile("([0-9a-fA-F]{64}) [ *](/.*)");
 
     private final Path file;
@@ -30,7 +32,9 @@ final class ProgramDigests {
         String advice = ". Create it from a trusted copy of the program, for example with: sha256sum /path/to/pbft.jar";
         List<String> lines;
         try {
-            lines = TextFiles.decode(Files.readAllBytes(file)).lines().toList();
+            lines = TextFiles.decode(WholeFiles.read(file, FILE_BYTES_MAX))
+                    .lines()
+                    .toList();
         } catch (IOException e) {
             throw CliException.usage("cannot read " + file + ": " + Phrases.describeFileError(e) + advice, e);
         }

@@ -1,6 +1,7 @@
 package io.pbft.cli.support;
 
 import io.pbft.crypto.Bytes;
+import io.pbft.crypto.io.WholeFiles;
 import io.pbft.support.CliException;
 import io.pbft.support.text.Phrases;
 import java.io.BufferedInputStream;
@@ -37,6 +38,25 @@ public record InputFile(Path path) {
         // The stream of Files.newInputStream seeks in available(), which fails on a pipe.
         InputStream in = isRegularFile() ? Files.newInputStream(path) : new FileInputStream(path.toFile());
         return new BufferedInputStream(in, BUFFER_BYTES);
+    }
+
+    /** @throws CliException if the file is unreadable or too large */
+    public byte[] readAll(int bytesMax) {
+        try (InputStream in = open()) {
+            WholeFiles.requireFits(isRegularFile() ? Files.size(path) : 0, bytesMax);
+            return WholeFiles.read(in, bytesMax);
+        } catch (IOException e) {
+            throw readError(e);
+        }
+    }
+
+    /** Returns up to {@code count} bytes, for a caller that reports an oversized file itself. */
+    public Bytes readStart(int count) {
+        try (InputStream in = open()) {
+            return Bytes.wrap(in.readNBytes(count));
+        } catch (IOException e) {
+            throw readError(e);
+        }
     }
 
     /** Returns up to {@code count} bytes without consuming them. */

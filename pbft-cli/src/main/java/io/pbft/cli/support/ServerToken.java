@@ -5,7 +5,6 @@ import io.pbft.crypto.io.TextFiles;
 import io.pbft.support.CliException;
 import io.pbft.support.text.Phrases;
 import java.io.IOException;
-import java.io.InputStream;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -59,11 +58,7 @@ public record ServerToken(String text, String source) {
     }
 
     private static ServerToken read(InputFile file) {
-        try (InputStream in = file.open()) {
-            return new ServerToken(TextFiles.decode(in.readNBytes(FILE_BYTES_MAX)), file.toString());
-        } catch (IOException e) {
-            throw file.readError(e);
-        }
+        return new ServerToken(TextFiles.decode(file.readAll(FILE_BYTES_MAX)), file.toString());
     }
 
     @Override

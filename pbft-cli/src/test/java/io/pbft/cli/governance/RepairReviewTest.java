@@ -25,6 +25,6 @@ class RepairReviewTest {
         CommandRun shown = CommandRun.of("proposal", "show", "--dir", dir, repair);
 
         assertThat(shown.exit()).isNotZero();
-        assertThat(shown.err()).contains("a repair file has at most 1 GiB");
+        assertThat(shown.err()).contains("larger than " + (1 << 30) + " bytes");
     }
 }

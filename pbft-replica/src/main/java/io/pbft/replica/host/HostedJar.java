@@ -46,7 +46,7 @@ public final class HostedJar extends PinnedJar {
     private static final String PROVIDER_FILE = "META-INF/services/" + ServiceProvider.class.getName();
 
     /** Limits the size of both the file and its unpacked content. */
-    private static final int BYTES_MAX = 64 << 20;
+    public static final int BYTES_MAX = 64 << 20;
 
     /** The major version of a class file minus the Java release that introduced it. */
     private static final int CLASS_VERSION_OFFSET = 44;
@@ -128,6 +128,7 @@ public final class HostedJar extends PinnedJar {
         }
         Map<String, byte[]> entries;
         try {
+            requireSmallUnpacked(content);
             entries = unpack(content);
             requireSameIndex(file, entries);
         } catch (ZipException | EOFException | IllegalArgumentException e) {
@@ -148,17 +149,23 @@ public final class HostedJar extends PinnedJar {
                 "it has more than " + (BYTES_MAX >> 20) + " MiB, packed or unpacked. Bundle less into it");
     }
 
-    private static Map<String, byte[]> unpack(byte[] content) throws IOException {
-        Map<String, byte[]> entries = new HashMap<>();
-        int left = BYTES_MAX;
+    /** Retains nothing, so that a small heap suffices to reject a jar. The sizes that a jar declares may be false. */
+    private static void requireSmallUnpacked(byte[] content) throws IOException {
         try (ZipInputStream in = new ZipInputStream(new ByteArrayInputStream(content))) {
-            for (ZipEntry entry = in.getNextEntry(); entry != null; entry = in.getNextEntry()) {
-                byte[] bytes = in.readNBytes(left + 1);
-                left -= bytes.length;
+            for (long left = BYTES_MAX; in.getNextEntry() != null; ) {
+                left -= in.skip(left + 1);
                 if (left < 0) {
                     throw tooLarge();
                 }
-                if (entries.put(entry.getName(), bytes) != null) {
+            }
+        }
+    }
+
+    private static Map<String, byte[]> unpack(byte[] content) throws IOException {
+        Map<String, byte[]> entries = new HashMap<>();
+        try (ZipInputStream in = new ZipInputStream(new ByteArrayInputStream(content))) {
+            for (ZipEntry entry = in.getNextEntry(); entry != null; entry = in.getNextEntry()) {
+                if (entries.put(entry.getName(), in.readAllBytes()) != null) {
                     throw new ZipException("two entries have the same name");
                 }
             }

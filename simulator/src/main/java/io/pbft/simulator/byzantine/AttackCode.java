@@ -1,6 +1,7 @@
 package io.pbft.simulator.byzantine;
 
 import io.pbft.crypto.io.TextFiles;
+import io.pbft.crypto.io.WholeFiles;
 import io.pbft.simulator.adversary.Attack;
 import java.io.IOException;
 import java.io.InputStream;
@@ -21,6 +22,8 @@ import org.jspecify.annotations.Nullable;
 
 /** The class files of a user's attack, from a source file or from the class path. Thread-safe. */
 public final class AttackCode {
+    private static final int SOURCE_BYTES_MAX = 1 << 20;
+
     /** Options refer to an attack by name, and a campaign or the minimizer must not compile it for every run. */
     private static final Map<String, AttackCode> LOADED = new ConcurrentHashMap<>();
 
@@ -77,7 +80,7 @@ public final class AttackCode {
         if (!Files.isRegularFile(Path.of(file))) {
             throw new AttackException("there is no file " + Path.of(file).toAbsolutePath());
         }
-        String source = TextFiles.decode(Files.readAllBytes(Path.of(file)));
+        String source = TextFiles.decode(WholeFiles.read(Path.of(file), SOURCE_BYTES_MAX));
         AttackCode known = LOADED.get(file);
         if (known != null && known.source.equals(source)) {
             return known;

@@ -2,6 +2,7 @@ package io.pbft.simulator.model;
 
 import com.fasterxml.jackson.core.JsonProcessingException;
 import com.fasterxml.jackson.databind.ObjectMapper;
+import io.pbft.crypto.io.WholeFiles;
 import io.pbft.protocol.ProtocolParameters;
 import io.pbft.protocol.membership.Members;
 import io.pbft.protocol.message.Batch;
@@ -99,6 +100,11 @@ public final class TraceFile implements Consumer<ModelStep>, AutoCloseable {
         Map<Integer, List<ModelStep>> traces = new TreeMap<>();
         Header cluster = null;
         for (Path file : files) {
+            if (Files.size(file) > WholeFiles.HEAP_BYTES_MAX) {
+                throw new TraceException(
+                        "cannot check " + file + ", because it is larger than a third of the Java heap."
+                                + " Raise the heap, for example with PBFT_JAVA_OPTS=-Xmx4g");
+            }
             List<String> lines = Files.readAllLines(file);
             if (lines.isEmpty()) {
                 throw new TraceException(file + " is empty; expected what 'pbft replica --trace' writes");

@@ -2,6 +2,7 @@ package io.pbft.replica.server.disk;
 
 import io.pbft.crypto.Bytes;
 import io.pbft.crypto.Digest;
+import io.pbft.crypto.io.WholeFiles;
 import io.pbft.protocol.Limits;
 import io.pbft.protocol.codec.Codec;
 import io.pbft.protocol.message.Batch;
@@ -88,7 +89,12 @@ public record BackupJournal(
     /** The digest reveals corruption, which would otherwise look like an outcome without a certificate. */
     private static WireReader readCheckedSection(DataInputStream in) throws IOException {
         // A single migration can exceed the size limit of the other sections.
-        Bytes section = Bytes.wrap(in.readNBytes(Math.max(0, in.readInt())));
+        int size = Math.max(0, in.readInt());
+        if (size > WholeFiles.HEAP_BYTES_MAX) {
+            throw new BackupFile.InvalidBackupException("the outcomes in its journal are corrupt, or their " + size
+                    + " bytes need a Java heap of three times that size");
+        }
+        Bytes section = Bytes.wrap(in.readNBytes(size));
         if (!Digest.of(section).toBytes().equals(Bytes.wrap(in.readNBytes(Digest.SIZE)))) {
             throw new BackupFile.InvalidBackupException("the outcomes in its journal are corrupt");
         }
