@@ -42,8 +42,8 @@ final class CallDispatcher {
     /**
      * Limits the weight of a command, and a lane sends no further command while this weight is in flight. The cluster
      * defers the commands that exceed the work of a batch, and heartbeats and renewals would wait behind them, because all
-     * share one session. Bulk work therefore waits here, where they overtake it. A second session would halve the number
-     * of front ends that can share a client key.
+     * share one session. Bulk work therefore stays in its lane, so that they can overtake it. A second session would halve
+     * the number of front ends that can share a client key.
      */
     private static final int WEIGHT_MAX = EtcdLimits.COMMAND_BYTES_MAX;
 

@@ -38,8 +38,8 @@ final class Renewals {
     void add(String connection, long lease, Callback<Result> callback) {
         waiting.computeIfAbsent(connection, _ -> new ArrayDeque<>(1)).add(new Renewal(lease, callback));
         if (++waitingCount > WAITING_MAX) {
-            var longest =
-                    Collections.max(waiting.entrySet(), Map.Entry.comparingByValue(Comparator.comparing(Queue::size)));
+            var longest = Collections.max(
+                    waiting.entrySet(), Map.Entry.comparingByValue(Comparator.comparingInt(Queue::size)));
             Queue<Renewal> rejected = longest.getValue();
             waiting.remove(longest.getKey());
             waitingCount -= rejected.size();

@@ -99,7 +99,7 @@ class LeaseTest {
         }
     }
 
-    /** The cluster executes the commands of a session in order, and defers those that exceed the work of a batch. */
+    /** The cluster executes the commands of a session in order, and defers any work beyond the budget of a batch. */
     @ParameterizedTest
     @CsvSource({"1, 1000, 5000, 480", "100, 0, 200, 20"})
     void renewalAndHeartbeatWaitForAtMostTwoCommandsOfLimitedWork(int puts, int valueBytes, int txns, int txnsAhead) {

@@ -81,7 +81,7 @@ final class FrontEndDriver implements Effects {
         return connection;
     }
 
-    /** Asks for the session of {@code former} on a new connection, and returns that connection. */
+    /** Requests the session of {@code former} on a new connection, and returns that connection. */
     long resumeSession(long former) {
         long connection = connect("127.0.0.1");
         Optional<Bytes> password = Optional.of(ConnectRequest.zeroPassword());
