@@ -4,6 +4,7 @@ import io.pbft.benchmarks.compare.CompareCommand;
 import io.pbft.benchmarks.compare.LedgerAuditCommand;
 import io.pbft.benchmarks.compare.LedgerCostCommand;
 import io.pbft.benchmarks.compare.LoadCommand;
+import io.pbft.benchmarks.compare.OverloadCommand;
 import io.pbft.benchmarks.compare.Subprocess;
 import io.pbft.benchmarks.compare.TablesCommand;
 import io.pbft.benchmarks.fairness.FairnessCommand;
@@ -25,6 +26,7 @@ import picocli.CommandLine.Command;
             RegistryCommand.class,
             StepsCommand.class,
             FairnessCommand.class,
+            OverloadCommand.class,
             TablesCommand.class,
             FeaturesCommand.class,
             LedgerAuditCommand.class,
