@@ -213,7 +213,7 @@ public final class ClientCore {
 
     /** Returns whether the core needs ticks even if the application waits for no call. */
     public boolean needsIdleTicks() {
-        return hasSubscriptions() || sender.hasTolerance() || !outstanding.isEmpty();
+        return hasSubscriptions() || sender.needsIdleTicks() || !outstanding.isEmpty();
     }
 
     /** Returns whether there are event subscriptions. */

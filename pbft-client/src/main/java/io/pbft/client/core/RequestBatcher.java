@@ -12,11 +12,11 @@ import java.util.function.Supplier;
 /**
  * Combines the queued operations into requests. Not thread-safe.
  *
- * <p>All queued operations are sent as one request. The request is sent immediately if fewer than {@link
- * #LOW_LOAD_OPERATIONS} are in flight. Otherwise it is sent when the queue exceeds both the number in flight and {@link
- * #BATCH_OPERATIONS_MIN}, or after a whole tick without a request. At most {@link ClientCoreConfig#requestsInFlightMax}
- * requests are in flight. An idle client therefore adds no delay, and a busy client signs many operations at a time.
- * Concurrent operations may be executed in any order.
+ * <p>The queued operations share a request, up to the size that {@link RequestSizer} allows. The request is sent
+ * immediately if fewer than {@link #LOW_LOAD_OPERATIONS} are in flight. Otherwise it is sent when the queue fills it or
+ * exceeds both the number in flight and {@link #BATCH_OPERATIONS_MIN}, or after a whole tick without a request. At most
+ * {@link ClientCoreConfig#requestsInFlightMax} requests are in flight. An idle client therefore adds no delay, and a busy
+ * client signs many operations at a time. Concurrent operations may be executed in any order.
  *
  * <p>Across distant sites, so few requests would leave operations waiting for a large part of the round trip. The client
  * then sends additional requests at even intervals (rule: paced requests). It relies on the network's round trip,
@@ -138,9 +138,10 @@ final class RequestBatcher {
      */
     private boolean shouldSendNow() {
         int inFlight = outstanding.unagreedCount();
+        RequestSizer.Size full = sender.nextRequestSize();
         return inFlight < LOW_LOAD_OPERATIONS
-                || queue.size() > Math.min(Math.max(inFlight, BATCH_OPERATIONS_MIN), Limits.REQUEST_OPERATIONS_MAX - 1)
-                || queue.bytes() >= Limits.REQUEST_BYTES_MAX;
+                || queue.size() > Math.min(Math.max(inFlight, BATCH_OPERATIONS_MIN), full.operations() - 1)
+                || queue.bytes() >= full.bytes();
     }
 
     /** Sends a request of an earlier process again. */
@@ -160,10 +161,12 @@ final class RequestBatcher {
     }
 
     private void sendRequest(long tick, Effects out) {
+        RequestSizer.Size full = sender.nextRequestSize();
         // Replicas limit the approvals in a request, and only a single operation is certain to fit.
-        int operationsMax = config.get().client() < Administrators.FIRST_ID ? Limits.REQUEST_OPERATIONS_MAX : 1;
+        int operationsMax = config.get().client() < Administrators.FIRST_ID ? full.operations() : 1;
         List<OperationQueue.QueuedOperation> taken = queue.pollRequestBatch(
-                (int) Math.min(operationsMax, outstanding.freeWindowSlots()), requestBytesWanted());
+                (int) Math.min(operationsMax, outstanding.freeWindowSlots()),
+                Math.min(full.bytes(), requestBytesWanted()));
         List<Bytes> operations = new ArrayList<>(taken.size());
         for (OperationQueue.QueuedOperation waiting : taken) {
             operations.add(waiting.operation());

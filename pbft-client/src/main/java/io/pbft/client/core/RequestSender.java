@@ -47,6 +47,7 @@ final class RequestSender {
     private final ViewEstimator viewEstimator;
     private final Session session;
     private final OutstandingOperations outstanding;
+    private final RequestSizer sizer;
 
     /** The moving average of the reply latency in ticks, scaled by eight. */
     private long scaledMeanLatencyTicks;
@@ -69,15 +70,20 @@ final class RequestSender {
         this.viewEstimator = viewEstimator;
         this.session = session;
         this.outstanding = outstanding;
+        this.sizer = new RequestSizer(config);
     }
 
     long retransmissions() {
         return retransmissions;
     }
 
-    /** Returns whether a tolerance remains that must decay, even while no request is in flight. */
-    boolean hasTolerance() {
-        return toleranceTicks >= 1;
+    /** Returns whether a tolerance or a request size must decay, even while no request is in flight. */
+    boolean needsIdleTicks() {
+        return toleranceTicks >= 1 || sizer.isRaised();
+    }
+
+    RequestSizer.Size nextRequestSize() {
+        return sizer.nextSize(scaledMeanLatencyTicks / 8);
     }
 
     /** Sends a request for the first time. */
@@ -141,6 +147,7 @@ final class RequestSender {
         if (outstanding.closeRequest(inFlight, out)) {
             long latency = Math.min(tick - inFlight.sentAtTick, config.get().retransmitTicksMax());
             scaledMeanLatencyTicks += latency - scaledMeanLatencyTicks / 8;
+            sizer.onCompleted(inFlight);
             // Across distant sites, even the deadline of an idle cluster is longer than the time until a request is
             // overdue.
             if (latency > overdueTicks() && replicas.distanceMillis() == 0) {
@@ -154,6 +161,7 @@ final class RequestSender {
     }
 
     void tick(long tick, Effects out) {
+        sizer.tick();
         toleranceTicks -=
                 toleranceTicks / TOLERANCE_DECAY_TIMEOUTS / config.get().retransmitTicks();
         for (RequestInFlight inFlight : outstanding.requests()) {

@@ -14,10 +14,13 @@ import java.util.List;
 import java.util.Set;
 import java.util.stream.IntStream;
 import java.util.stream.LongStream;
+import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
 
 /** Tests how the client combines waiting operations into requests, and how it limits and paces those requests. */
 class RequestBatcherTest extends ClientCoreFixture {
+    private long nextTicket;
+
     @Test
     void batchingWaitsForALargerQueueOrAWholeTickUnderLoad() {
         int few = RequestBatcher.LOW_LOAD_OPERATIONS;
@@ -107,7 +110,8 @@ class RequestBatcherTest extends ClientCoreFixture {
     @Test
     void distantClientHasNoMoreBytesInFlight() {
         Bytes big = large(Limits.OPERATION_BYTES_MAX, 1);
-        assertThat(sendingTicks(big, 32, 80, 80, 0, 80)).hasSize(config.requestsInFlightMax());
+        assertThat(sendingTicks(big, 32, 80, 80, 0, 80).size() * big.size())
+                .isBetween(3 * Limits.REQUEST_BYTES_MAX, 3 * Limits.REQUEST_BYTES_MAX + big.size());
     }
 
     @Test
@@ -147,19 +151,49 @@ class RequestBatcherTest extends ClientCoreFixture {
                 .extracting(request -> request.operations().size())
                 .containsExactly(Limits.REQUEST_OPERATIONS_MAX, 1);
 
-        Bytes big = large(Limits.OPERATION_BYTES_MAX, 1);
-        List<Input> large = LongStream.rangeClosed(2_001, 2_005)
-                .<Input>mapToObj(i -> new Input.Submit(i, big))
-                .toList();
-        core.step(large, effects);
-        assertThat(requests(effects.drain()))
-                .extracting(request -> request.operations().size())
-                .containsExactly(4);
-        core.step(new Input.Tick(), effects);
-        core.step(new Input.Tick(), effects);
-        assertThat(requests(effects.drain()))
-                .extracting(request -> request.operations().size())
-                .containsExactly(1);
+        core = new ClientCore(config, EPOCH);
+        assertThat(requestSizes(large(Limits.OPERATION_BYTES_MAX, 1), 30, 0))
+                .startsWith(1)
+                .contains(4)
+                .allMatch(operations -> operations <= 4);
+    }
+
+    /** Submits a backlog, answers one request at a time after the given ticks, and returns the operations per request. */
+    private List<Integer> requestSizes(Bytes operation, int count, int ticksPerReply) {
+        core.step(
+                Stream.<Input>generate(() -> new Input.Submit(nextTicket++, operation))
+                        .limit(count)
+                        .toList(),
+                effects);
+        List<Request> sent = new ArrayList<>(requests(effects.drain()));
+        for (int answered = 0; answered < sent.size(); answered++) {
+            List<Effect> out = new ArrayList<>(ticks(ticksPerReply));
+            out.addAll(answer(sent.get(answered), 0, 1));
+            requests(out).stream()
+                    .filter(request -> request.firstNumber() > sent.getLast().firstNumber())
+                    .forEach(sent::add);
+        }
+        return sent.stream().map(request -> request.operations().size()).toList();
+    }
+
+    @Test
+    void requestsGrowWhileRepliesArePromptAndShrinkAgainWhenIdle() {
+        Bytes operation = large(RequestSizer.BASE_BYTES / 4, 1);
+
+        assertThat(requestSizes(operation, 200, 0)).startsWith(4, 4, 4, 4, 5).anyMatch(size -> size > 16);
+        assertThat(core.needsIdleTicks()).isTrue();
+        ticks(20 * config.retransmitTicks());
+
+        assertThat(core.needsIdleTicks()).isFalse();
+        assertThat(requestSizes(operation, 20, 0)).startsWith(5, 5, 5, 5);
+    }
+
+    @Test
+    void requestsShrinkBelowTheBaseWhileRepliesAreSlow() {
+        List<Integer> sizes = requestSizes(large(1 << 10, 1), 1_600, 2 * config.retransmitTicks());
+
+        assertThat(sizes).startsWith(64);
+        assertThat(sizes.get(sizes.size() - 2)).isLessThan(40);
     }
 
     @Test
