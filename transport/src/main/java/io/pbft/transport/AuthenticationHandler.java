@@ -110,6 +110,8 @@ final class AuthenticationHandler extends ChannelInboundHandlerAdapter {
     /** Closes the connection. The TLS handler reports the failed handshake separately as an event. */
     @Override
     public void exceptionCaught(ChannelHandlerContext context, Throwable cause) {
+        // A server process detects an OutOfMemoryError only if it is logged.
+        LOG.debug("the handshake with {} failed", context.channel().remoteAddress(), cause);
         context.close();
     }
 

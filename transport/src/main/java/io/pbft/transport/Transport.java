@@ -74,7 +74,7 @@ public final class Transport implements AutoCloseable {
     private volatile TransportConfig config;
     private final Tls tls;
     private final TransportCounters counters = new TransportCounters();
-    private final SharedSendBudget clientSendBudget = new SharedSendBudget(TransportConfig.CLIENT_QUEUES_BYTES_MAX);
+    private final SharedSendBudget clientSendBudget;
     private final ReplicaReplyGroups replyGroups = new ReplicaReplyGroups();
     private final ConnectionRegistry connections;
     private final HandshakeLimiter handshakeLimiter;
@@ -121,6 +121,7 @@ public final class Transport implements AutoCloseable {
         this.config = config;
         this.tls = new Tls(config.self(), config.privateKey(), config.keys(), config.greeting(), config.dialledNodes());
         this.registeredKeys = config.keys();
+        this.clientSendBudget = new SharedSendBudget(config.allClientsBytesMax());
         this.connections = new ConnectionRegistry(config.admission(), handler);
         this.handshakeLimiter = new HandshakeLimiter(config.admission());
         this.addressResolver = new ReplicaAddressResolver(threads.resolver(), handshakeLimiter::setReplicaAddresses);

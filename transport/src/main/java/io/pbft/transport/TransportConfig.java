@@ -26,6 +26,7 @@ import java.util.stream.Collectors;
  * @param replicaAddresses the replicas' addresses. Host names are resolved for every connection attempt. {@link Transport}
  *     describes which side dials
  * @param keys the public keys of all nodes, including {@code self}
+ * @param allClientsBytesMax the limit on the bytes queued for all clients together. See {@link SharedSendBudget}
  * @param eventLoopCount the number of event loop threads
  * @param greeting up to {@link #GREETING_BYTES_MAX} bytes to send in every handshake, or empty for none. See {@link
  *     FrameHandler#onGreeting}
@@ -40,6 +41,7 @@ public record TransportConfig(
         AdmissionLimits admission,
         QueueLimits replicaQueue,
         QueueLimits clientQueue,
+        long allClientsBytesMax,
         int eventLoopCount,
         Bytes greeting) {
 
@@ -61,7 +63,7 @@ public record TransportConfig(
     /** A recovery agent has a small heap, and its largest message is a page of about 2 MiB of transition proofs. */
     static final int TO_AGENT_FRAME_BYTES_MAX = 4 << 20;
 
-    /** The limit on the bytes queued for all clients together. See {@link SharedSendBudget}. */
+    /** The default for {@link #allClientsBytesMax}. */
     static final long CLIENT_QUEUES_BYTES_MAX = 32L << 20;
 
     /**
@@ -232,6 +234,7 @@ public record TransportConfig(
                 AdmissionLimits.DEFAULT,
                 QueueLimits.REPLICA_DEFAULT,
                 QueueLimits.CLIENT_DEFAULT,
+                CLIENT_QUEUES_BYTES_MAX,
                 1,
                 Bytes.EMPTY);
     }
@@ -260,6 +263,14 @@ public record TransportConfig(
         });
     }
 
+    /** Returns a copy with these limits for each lane to a replica, and for the lanes to all clients together. */
+    public TransportConfig withQueuedBytesMax(long perReplica, long allClients) {
+        return with(copy -> {
+            copy.replicaQueue = new QueueLimits(Math.toIntExact(perReplica), replicaQueue.framesMax());
+            copy.allClientsBytesMax = allClients;
+        });
+    }
+
     public TransportConfig withThreads(int other) {
         return with(copy -> copy.eventLoopCount = other);
     }
@@ -281,6 +292,7 @@ public record TransportConfig(
                 copy.admission,
                 copy.replicaQueue,
                 copy.clientQueue,
+                copy.allClientsBytesMax,
                 copy.eventLoopCount,
                 copy.greeting);
     }
@@ -291,6 +303,7 @@ public record TransportConfig(
         AdmissionLimits admission = admission();
         QueueLimits replicaQueue = replicaQueue();
         QueueLimits clientQueue = clientQueue();
+        long allClientsBytesMax = allClientsBytesMax();
         int eventLoopCount = eventLoopCount();
         Bytes greeting = greeting();
     }

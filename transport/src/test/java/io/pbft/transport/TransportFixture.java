@@ -62,6 +62,7 @@ final class TransportFixture implements AutoCloseable {
                 TransportConfig.AdmissionLimits.DEFAULT,
                 TransportConfig.QueueLimits.REPLICA_DEFAULT,
                 TransportConfig.QueueLimits.CLIENT_DEFAULT,
+                TransportConfig.CLIENT_QUEUES_BYTES_MAX,
                 1,
                 Bytes.EMPTY);
     }

@@ -24,7 +24,7 @@ public final class JavaCommand {
     private static final String INITIAL_HEAP = "-Xms176m";
 
     /** A small heap, because the replicas share one machine. */
-    private static final String MAXIMUM_HEAP = "-Xmx288m";
+    private static final String MAXIMUM_HEAP = "-Xmx384m";
 
     private static final String HEAP_SIZE_OPTION = "-Xm[sx].*|-XX:(Min|Initial|Max)(HeapSize|RAM).*";
 

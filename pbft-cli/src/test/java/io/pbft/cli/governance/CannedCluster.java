@@ -125,7 +125,7 @@ final class CannedCluster extends AdminConnection {
                     "",
                     true);
             ReplicaSummary.Ledger ledger = new ReplicaSummary.Ledger(9_000, 0, 0, id == 1 || id == 2 ? 0 : 4_096);
-            long heapBytes = id == 3 ? 288 << 20 : 1 << 30;
+            long heapBytes = id == 3 ? 372 << 20 : 1 << 30;
             summaries.put(
                     id,
                     new ReplicaSummary(true, Map.of(), services, Optional.of(ledger), heapBytes, NEXT_KEY.toString()));

@@ -68,6 +68,6 @@ class SmallHeapIT {
 
     private static PbftProcess startWithSmallHeap(Path dir) throws IOException {
         return PbftProcess.startAfter(
-                "export JAVA_TOOL_OPTIONS=-Xmx256m", "replica", "--dir", dir, "--id", 3, "--allow-service-change");
+                "export JAVA_TOOL_OPTIONS=-Xmx320m", "replica", "--dir", dir, "--id", 3, "--allow-service-change");
     }
 }

@@ -17,6 +17,7 @@ import java.util.List;
  * @param founders the initial registrations in the replicated state
  * @param era the current era, which defines the voting members and the sequence number at which they start
  * @param links the transition proofs of the most recent eras, for peers that are still in an earlier era
+ * @param heap the limits of this replica's queues
  */
 public record Config(
         int self,
@@ -26,7 +27,8 @@ public record Config(
         List<ExecutionParameters> terms,
         GenesisRegistry founders,
         Era era,
-        List<Link> links) {
+        List<Link> links,
+        ReplicaHeap heap) {
     public Config {
         if (self < 0
                 || self >= Limits.REPLICAS_MAX
@@ -46,6 +48,19 @@ public record Config(
         if (terms.isEmpty()) {
             throw new IllegalArgumentException("nothing is executed without terms");
         }
+    }
+
+    /** Creates a configuration with the largest queues. */
+    public Config(
+            int self,
+            Quorum quorum,
+            int clients,
+            ProtocolParameters parameters,
+            List<ExecutionParameters> terms,
+            GenesisRegistry founders,
+            Era era,
+            List<Link> links) {
+        this(self, quorum, clients, parameters, terms, founders, era, links, ReplicaHeap.LARGEST);
     }
 
     /** Creates a configuration for the first era of a cluster. */

@@ -3,6 +3,7 @@ package io.pbft.replica.driver;
 import io.pbft.protocol.NodeId;
 import io.pbft.protocol.codec.Codec;
 import io.pbft.protocol.message.Message;
+import io.pbft.replica.core.Config;
 import io.pbft.replica.core.Core;
 import io.pbft.replica.core.Effect;
 import io.pbft.replica.core.Input;
@@ -21,7 +22,7 @@ final class ClientResponder {
     private final ReplicaDriver.Dependencies dependencies;
     private final BooleanSupplier isHalted;
     private final ReplySealer replySealer;
-    private final HeldResponses held = new HeldResponses();
+    private final HeldResponses held;
 
     /**
      * The highest sequence number for which replies were sent or held. Further replies up to this number answer
@@ -33,11 +34,12 @@ final class ClientResponder {
     private int awaitedSyncs;
     private boolean awaitsEndOfStep;
 
-    ClientResponder(int self, Core core, ReplicaDriver.Dependencies dependencies, BooleanSupplier isHalted) {
+    ClientResponder(Config config, Core core, ReplicaDriver.Dependencies dependencies, BooleanSupplier isHalted) {
         this.core = core;
         this.dependencies = dependencies;
         this.isHalted = isHalted;
-        this.replySealer = new ReplySealer(self, dependencies.sealer());
+        this.replySealer = new ReplySealer(config.self(), dependencies.sealer());
+        this.held = new HeldResponses(config.heap().unconfirmed());
     }
 
     /** Sends a message that depends on the state after {@code seq}. */

@@ -29,10 +29,8 @@ final class ReadThrottle {
     /** The fixed charge for looking up and sending a result, in addition to its size. */
     static final int READ_OVERHEAD_BYTES = 1 << 10;
 
-    /** The queue limit per client. Each read counts as the size of its operation plus {@link #READ_OVERHEAD_BYTES}. */
+    /** The queue limit per client, unless it exceeds half of the total. Each read includes {@link #READ_OVERHEAD_BYTES}. */
     static final long CLIENT_QUEUE_BYTES_MAX = 4L << 20;
-
-    static final long TOTAL_QUEUE_BYTES_MAX = 32L << 20;
 
     /** The number of reads that cost about as much to receive as one signed request. */
     static final int DROPPED_READS_PER_REQUEST = 16;
@@ -87,6 +85,7 @@ final class ReadThrottle {
     private final TreeMap<Integer, ClientQueue> clientQueues = new TreeMap<>();
 
     private final long bytesPerTickMax;
+    private final long queuedBytesMax;
     private final long shareBytesMin;
     private final long timeoutTicks;
     private final long longQueryStepsPerTick;
@@ -113,7 +112,8 @@ final class ReadThrottle {
      * of that timeout before it submits the read as an ordered operation, and a later reply would be wasted. The other
      * eighth is left for the network.
      */
-    ReadThrottle(ProtocolParameters parameters, long bytesPerTickMax) {
+    ReadThrottle(ProtocolParameters parameters, long bytesPerTickMax, long queuedBytesMax) {
+        this.queuedBytesMax = queuedBytesMax;
         this.bytesPerTickMax = bytesPerTickMax;
         this.longQueryStepsPerTick = (long) LONG_QUERY_STEPS_PER_MILLI * parameters.tickMillis();
         this.shareBytesMin = Math.min(SHARE_BYTES_MIN, bytesPerTickMax);
@@ -136,8 +136,8 @@ final class ReadThrottle {
             return true;
         }
         QueuedRead waiting = new QueuedRead(query, tick);
-        if (lane.queuedBytes + waiting.bytes() <= CLIENT_QUEUE_BYTES_MAX
-                && queuedBytes + waiting.bytes() <= TOTAL_QUEUE_BYTES_MAX) {
+        if (lane.queuedBytes + waiting.bytes() <= Math.min(CLIENT_QUEUE_BYTES_MAX, queuedBytesMax / 2)
+                && queuedBytes + waiting.bytes() <= queuedBytesMax) {
             lane.reads.add(waiting);
             lane.queuedBytes += waiting.bytes();
             queuedBytes += waiting.bytes();

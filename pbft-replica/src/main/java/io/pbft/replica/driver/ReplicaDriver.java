@@ -182,7 +182,7 @@ public final class ReplicaDriver {
         this.highestCommitSentSeq = core.highestCommitSentSeq();
         this.dependencies = dependencies;
         this.promises = new PromiseSender(this, config, found, dependencies);
-        this.responder = new ClientResponder(config.self(), core, dependencies, this::isHalted);
+        this.responder = new ClientResponder(config, core, dependencies, this::isHalted);
         this.learnerSealer = dependencies.sealer().asLearner();
         this.settings = new ActiveSettings(
                 dependencies.store(),
@@ -197,12 +197,14 @@ public final class ReplicaDriver {
                 dependencies.store(),
                 settings,
                 dependencies.listener()::onOperationFailed);
-        this.confirmedState = new ConfirmedState(dependencies.store());
+        this.confirmedState =
+                new ConfirmedState(dependencies.store(), config.heap().unconfirmed());
         operationRunner.beforeWrite = confirmedState::beforeWrite;
         this.queryMeter = new QueryMeter(dependencies.stateMachine());
         this.queryRunner = new OperationRunner(
                 queryMeter, dependencies.store(), settings, dependencies.listener()::onOperationFailed);
-        this.readThrottle = new ReadThrottle(config.parameters(), readBytes);
+        this.readThrottle =
+                new ReadThrottle(config.parameters(), readBytes, config.heap().reads());
         this.obsoleteVotes = new ObsoleteVoteFilter(config.parameters().window());
         obsoleteVotes.onCheckpointStable(core.report().stableCheckpoint());
         obsoleteVotes.onView(core.report().view());

@@ -18,9 +18,6 @@ import java.util.stream.Stream;
  * stale reads of confirmed state). Not thread-safe.
  */
 public final class ConfirmedState {
-    /** The outcome budget does not bound the old values, because a short deletion can remove a large value. */
-    static final long BYTES_MAX = 32L << 20;
-
     private static final int ENTRY_OVERHEAD_BYTES = 128;
 
     /** The state after {@code seq}. It is valid until the next batch starts. */
@@ -31,6 +28,9 @@ public final class ConfirmedState {
 
     private final StateStore store;
 
+    /** The outcome budget does not bound the old values, because a short deletion can remove a large value. */
+    private final long bytesMax;
+
     /** Consecutive batches up to the last one. */
     private final TreeMap<Long, Undo> batches = new TreeMap<>();
 
@@ -40,7 +40,8 @@ public final class ConfirmedState {
     /** The oldest value of each key in {@link #batches}. It is empty until a read needs it. */
     private final TreeMap<Bytes, Optional<Bytes>> merged = new TreeMap<>();
 
-    public ConfirmedState(StateStore store) {
+    public ConfirmedState(StateStore store, long bytesMax) {
+        this.bytesMax = bytesMax;
         this.store = store;
         onStateLoaded();
     }
@@ -74,7 +75,7 @@ public final class ConfirmedState {
 
     /** Also discards the oldest batches beyond the limit. */
     private void discardBefore(long seq) {
-        while (!batches.isEmpty() && (batches.firstKey() < seq || bytes > BYTES_MAX)) {
+        while (!batches.isEmpty() && (batches.firstKey() < seq || bytes > bytesMax)) {
             batches.pollFirstEntry().getValue().values().forEach((key, old) -> bytes -= sizeOf(key, old));
             merged.clear();
         }

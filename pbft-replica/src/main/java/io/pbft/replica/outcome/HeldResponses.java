@@ -14,21 +14,27 @@ public final class HeldResponses {
     /** The account of the replies that follow the execution of a batch. It has a separate limit. */
     public static final int NEW_REPLIES = -1;
 
-    static final long CLIENT_BYTES_MAX = 8L << 20;
-    static final long BYTES_MAX = 32L << 20;
+    /** One client may fill the total limit divided by this value. */
+    static final int CLIENT_DIVISOR = 4;
+
     private static final int OVERHEAD_BYTES = 256;
 
     private record Response(int client, long bytes, Runnable send) {}
 
     private final TreeMap<Long, List<Response>> bySeq = new TreeMap<>();
     private final Map<Integer, Long> bytesByClient = new HashMap<>();
+    private final long bytesMax;
     private long bytes;
+
+    public HeldResponses(long bytesMax) {
+        this.bytesMax = bytesMax;
+    }
 
     /** Holds a response that reveals the state after {@code seq}. */
     public void add(long seq, int client, long contentBytes, Runnable send) {
         long charge = contentBytes + OVERHEAD_BYTES;
         long ownBytes = bytesByClient.getOrDefault(client, 0L);
-        if (client == NEW_REPLIES ? ownBytes < BYTES_MAX : (bytes < BYTES_MAX && ownBytes < CLIENT_BYTES_MAX)) {
+        if (client == NEW_REPLIES ? ownBytes < bytesMax : (bytes < bytesMax && ownBytes < bytesMax / CLIENT_DIVISOR)) {
             bySeq.computeIfAbsent(seq, first -> new ArrayList<>()).add(new Response(client, charge, send));
             charge(client, charge);
         }

@@ -25,6 +25,8 @@ import org.jetbrains.annotations.ApiStatus;
  * @param replyThreads the number of threads that sign replies; ignored if {@code verifierThreads} is 0
  * @param acceptedJava the feature release of Java, such as 29, on which a user's service may continue although it last
  *     ran on a different one. The environment variable {@code PBFT_ACCEPT_JAVA} has the same effect
+ * @param heapBytes the part of the heap that this replica may use, by default all of it. The replica sizes its queues to a
+ *     third of it, and warns if the rest is too small for the cluster's parameters
  */
 public record ServerOptions(
         boolean rejoin,
@@ -36,7 +38,8 @@ public record ServerOptions(
         Optional<InetSocketAddress> admin,
         int networkThreads,
         int replyThreads,
-        OptionalInt acceptedJava) {
+        OptionalInt acceptedJava,
+        long heapBytes) {
     /** The default scan duration. Little corruption accumulates in a day, and even a large scan causes little load. */
     public static final Duration SCRUB = Duration.ofDays(1);
 
@@ -57,7 +60,8 @@ public record ServerOptions(
                     Optional.empty(),
                     1,
                     1,
-                    OptionalInt.empty())
+                    OptionalInt.empty(),
+                    Runtime.getRuntime().maxMemory())
             .withThreadsFor(Runtime.getRuntime().availableProcessors());
 
     @ApiStatus.Internal
@@ -66,6 +70,9 @@ public record ServerOptions(
         checkThreads("verifierThreads", verifierThreads, 0);
         checkThreads("networkThreads", networkThreads, 1);
         checkThreads("replyThreads", replyThreads, 1);
+        if (heapBytes <= 0) {
+            throw new IllegalArgumentException("heapBytes: expected a positive size, found " + heapBytes);
+        }
         if (scrub.isNegative()) {
             throw new IllegalArgumentException("scrub: expected a non-negative duration, found " + scrub);
         }
@@ -116,6 +123,11 @@ public record ServerOptions(
         return with(copy -> copy.acceptedJava = OptionalInt.of(release));
     }
 
+    /** Returns a copy for a replica that shares the heap with its application; see {@link #heapBytes()}. */
+    public ServerOptions withHeapBytes(long other) {
+        return with(copy -> copy.heapBytes = other);
+    }
+
     /** Returns a copy with the default thread counts of a machine with {@code cpus} CPUs. */
     ServerOptions withThreadsFor(int cpus) {
         return withVerifierThreads(cpus > 2 ? Math.max(2, share(cpus, 2)) : 0)
@@ -136,7 +148,8 @@ public record ServerOptions(
                 copy.admin,
                 copy.networkThreads,
                 copy.replyThreads,
-                copy.acceptedJava);
+                copy.acceptedJava,
+                copy.heapBytes);
     }
 
     /** A mutable copy of the components that the {@code with} methods change. */
@@ -151,6 +164,7 @@ public record ServerOptions(
         int networkThreads = networkThreads();
         int replyThreads = replyThreads();
         OptionalInt acceptedJava = acceptedJava();
+        long heapBytes = heapBytes();
     }
 
     private static int share(int cpus, int divisor) {

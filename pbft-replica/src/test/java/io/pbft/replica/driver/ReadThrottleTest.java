@@ -6,6 +6,7 @@ import io.pbft.crypto.Bytes;
 import io.pbft.protocol.Limits;
 import io.pbft.protocol.ProtocolParameters;
 import io.pbft.replica.core.Effect;
+import io.pbft.replica.core.ReplicaHeap;
 import java.util.Arrays;
 import java.util.HashMap;
 import java.util.Map;
@@ -22,7 +23,8 @@ class ReadThrottleTest {
     private static final int TICKS = 1_000;
     private static final long ROOM = TICKS * ReadThrottle.BYTES_PER_TICK_MAX;
 
-    private final ReadThrottle room = new ReadThrottle(ProtocolParameters.DEFAULT, ReadThrottle.BYTES_PER_TICK_MAX);
+    private final ReadThrottle room =
+            new ReadThrottle(ProtocolParameters.DEFAULT, ReadThrottle.BYTES_PER_TICK_MAX, ReplicaHeap.LARGEST.reads());
 
     /** The bytes that each client received in time. */
     private final Map<Integer, Long> read = new HashMap<>();
@@ -212,8 +214,7 @@ class ReadThrottleTest {
         for (int tick = 0; tick < PATIENCE_TICKS / 2; tick++) {
             room.tick(this::answer);
         }
-        assertThat(inVain).as("queued reads").isBetween(100, (int)
-                (ReadThrottle.TOTAL_QUEUE_BYTES_MAX / operation.size()));
+        assertThat(inVain).as("queued reads").isBetween(100, (int) (ReplicaHeap.LARGEST.reads() / operation.size()));
     }
 
     @Test
@@ -233,7 +234,7 @@ class ReadThrottleTest {
                 .tickMillis(50)
                 .requestTimeoutMillis(300)
                 .build();
-        ReadThrottle slow = new ReadThrottle(coarse, LARGE);
+        ReadThrottle slow = new ReadThrottle(coarse, LARGE, ReplicaHeap.LARGEST.reads());
         assertThat(slow.admitOrQueue(new Effect.RunQuery(0, 1, 1, 1, true, KEY)))
                 .isTrue();
         slow.charge(0, LARGE);

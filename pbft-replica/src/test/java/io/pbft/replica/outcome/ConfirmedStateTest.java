@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.pbft.checkpoint.StateView;
 import io.pbft.checkpoint.store.MemoryStateStore;
 import io.pbft.crypto.Bytes;
+import io.pbft.replica.core.ReplicaHeap;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Random;
@@ -12,7 +13,7 @@ import org.junit.jupiter.api.Test;
 
 class ConfirmedStateTest {
     private final MemoryStateStore store = new MemoryStateStore(new MemoryStateStore.Disk());
-    private final ConfirmedState confirmed = new ConfirmedState(store);
+    private final ConfirmedState confirmed = new ConfirmedState(store, ReplicaHeap.LARGEST.unconfirmed());
     private final Random random = new Random(1);
 
     private Bytes randomKey() {
@@ -66,7 +67,7 @@ class ConfirmedStateTest {
     void batchWithTooManyOldValuesHasNoView() {
         Bytes value = Bytes.wrap(new byte[1 << 16]);
         confirmed.onBatchStarted(1, 0, true, 1);
-        for (int i = 0; i <= ConfirmedState.BYTES_MAX / value.size(); i++) {
+        for (int i = 0; i <= ReplicaHeap.LARGEST.unconfirmed() / value.size(); i++) {
             store.state().put(Bytes.utf8("key " + i), value);
             confirmed.beforeWrite(Bytes.utf8("key " + i));
         }

@@ -7,9 +7,10 @@ import java.util.List;
 import org.junit.jupiter.api.Test;
 
 class HeldResponsesTest {
+    private static final long BYTES_MAX = 32L << 20;
     private static final int MIB = 1 << 20;
 
-    private final HeldResponses held = new HeldResponses();
+    private final HeldResponses held = new HeldResponses(BYTES_MAX);
     private final List<Integer> sent = new ArrayList<>();
 
     private void hold(long seq, int client) {
@@ -24,7 +25,7 @@ class HeldResponsesTest {
         hold(1, 1);
         held.sendBefore(2);
         assertThat(sent)
-                .hasSize((int) (HeldResponses.CLIENT_BYTES_MAX / MIB) + 1)
+                .hasSize((int) (BYTES_MAX / HeldResponses.CLIENT_DIVISOR / MIB) + 1)
                 .endsWith(1);
     }
 
@@ -35,7 +36,7 @@ class HeldResponsesTest {
         }
         hold(100, 1);
         held.sendBefore(101);
-        assertThat(sent).hasSize((int) (HeldResponses.BYTES_MAX / MIB) + 1).endsWith(1);
+        assertThat(sent).hasSize((int) (BYTES_MAX / MIB) + 1).endsWith(1);
     }
 
     @Test
@@ -48,6 +49,6 @@ class HeldResponsesTest {
         hold(2, 99);
         hold(3, 98);
         held.sendBefore(3);
-        assertThat(sent).hasSize((int) (HeldResponses.BYTES_MAX / MIB) + 2).endsWith(HeldResponses.NEW_REPLIES, 99);
+        assertThat(sent).hasSize((int) (BYTES_MAX / MIB) + 2).endsWith(HeldResponses.NEW_REPLIES, 99);
     }
 }

@@ -18,6 +18,16 @@ class ServerOptionsTest {
     }
 
     @Test
+    void replicaUsesTheWholeHeapUnlessItsApplicationSetsAPart() {
+        assertThat(ServerOptions.DEFAULT.heapBytes())
+                .isEqualTo(Runtime.getRuntime().maxMemory());
+        assertThat(ServerOptions.DEFAULT.withHeapBytes(1 << 28).withRejoin(true).heapBytes())
+                .isEqualTo(1 << 28);
+        assertThatThrownBy(() -> ServerOptions.DEFAULT.withHeapBytes(0))
+                .hasMessage("heapBytes: expected a positive size, found 0");
+    }
+
+    @Test
     void threadCountsOutOfRangeAreRejected() {
         assertThatThrownBy(() -> ServerOptions.DEFAULT.withNetworkThreads(0))
                 .hasMessage("networkThreads: expected 1 to 64, found 0");

@@ -46,10 +46,8 @@ import org.jspecify.annotations.Nullable;
  * position.
  */
 public final class EventSubscriptions {
-    /** The memory for the requests of one client, and of all clients. Processes that share a key count as one client. */
+    /** The memory for the requests of one client. Processes that share a key count as one client. */
     static final int CLIENT_BYTES_MAX = 8 << 20;
-
-    static final int TOTAL_BYTES_MAX = 32 << 20;
 
     /** The memory that a request and its index entry occupy, apart from its prefix and key limit. */
     static final int REQUEST_OVERHEAD_BYTES = 1 << 10;
@@ -225,7 +223,8 @@ public final class EventSubscriptions {
         }
         Client owner = clients.getOrDefault(clientId, new Client(clientId));
         int bytes = memoryBytes(subscribe);
-        while (owner.bytes + bytes > CLIENT_BYTES_MAX || totalBytes + bytes > TOTAL_BYTES_MAX) {
+        while (owner.bytes + bytes > CLIENT_BYTES_MAX
+                || totalBytes + bytes > state.config.heap().subscriptions()) {
             // The largest client pays, so that a few greedy clients cannot lock out the rest.
             Client victim = owner.bytes + bytes > CLIENT_BYTES_MAX
                     ? owner

@@ -27,12 +27,13 @@ public final class ReadHandler {
     private final ReplicaState state;
     private final Registry registry;
     private final Execution execution;
-    private final WaitingReads waitingReads = new WaitingReads();
+    private final WaitingReads waitingReads;
 
     public ReadHandler(ReplicaState state, Registry registry, Execution execution) {
         this.state = state;
         this.registry = registry;
         this.execution = execution;
+        this.waitingReads = new WaitingReads(state.config.heap().reads());
     }
 
     /**

@@ -11,10 +11,8 @@ import org.jspecify.annotations.Nullable;
  * to an ordered request. Not thread-safe.
  */
 final class WaitingReads {
-    /** The limit per client. Each read counts as the size of its operation plus {@link #READ_OVERHEAD_BYTES}. */
+    /** The limit per client, unless it exceeds half of the total. Each read includes {@link #READ_OVERHEAD_BYTES}. */
     static final long CLIENT_BYTES_MAX = 4L << 20;
-
-    static final long BYTES_MAX = 32L << 20;
 
     static final int READ_OVERHEAD_BYTES = 1 << 10;
 
@@ -25,12 +23,18 @@ final class WaitingReads {
     private final ArrayDeque<PendingRead> reads = new ArrayDeque<>();
 
     private final TreeMap<Integer, Long> bytesByClient = new TreeMap<>();
+    private final long bytesMax;
     private long bytes;
+
+    WaitingReads(long bytesMax) {
+        this.bytesMax = bytesMax;
+    }
 
     /** Queues a read, or returns false if it would exceed a limit. */
     boolean add(PendingRead read) {
         long more = bytes(read);
-        if (bytes + more > BYTES_MAX || bytesByClient.getOrDefault(read.client(), 0L) + more > CLIENT_BYTES_MAX) {
+        long ownBytes = bytesByClient.getOrDefault(read.client(), 0L);
+        if (bytes + more > bytesMax || ownBytes + more > Math.min(CLIENT_BYTES_MAX, bytesMax / 2)) {
             return false;
         }
         bytes += more;

@@ -113,7 +113,7 @@ public final class ReplicaState {
                 config.era().members().has(config.self()), "the replica is not a member of the era that it started in");
         this.config = config;
         this.pacing = new ClientPacing(config.parameters().tickMillis());
-        this.queue = new RequestQueue(pacing);
+        this.queue = new RequestQueue(pacing, config.heap().requests());
         this.self = config.self();
         this.quorum = config.quorum();
         this.members = config.era().members();

@@ -32,7 +32,8 @@ import org.jspecify.annotations.Nullable;
  * that only the primary has, and get a correct primary replaced.
  *
  * <p>Each source has a quota, and requests beyond it are rejected. If the queue as a whole is full, the source with the
- * most bytes loses its newest request. A client resends an evicted request if it still needs it.
+ * most bytes loses its newest request. A client resends an evicted request if it still needs it. Only the limit of the
+ * whole queue follows the heap, because a backup must not queue and time a request that exceeds the primary's quota.
  */
 public final class RequestQueue {
     /**
@@ -52,8 +53,8 @@ public final class RequestQueue {
 
     static final long CLIENT_BYTES_MAX = 16L << 20;
 
-    /** The size limit of the whole queue. */
-    static final long BYTES_MAX = 96L << 20;
+    /** The memory of the objects for a queued request. It counts only for the whole queue. */
+    private static final int REQUEST_OVERHEAD_BYTES = 512;
 
     /** The result of offering a request. */
     public enum OfferResult {
@@ -175,9 +176,11 @@ public final class RequestQueue {
 
     private final StarvationChecks starvation = new StarvationChecks(clientQueues);
     private final ClientPacing pacing;
+    private final long bytesMax;
     private long batchCount;
 
-    RequestQueue(ClientPacing pacing) {
+    RequestQueue(ClientPacing pacing, long bytesMax) {
+        this.bytesMax = bytesMax;
         this.pacing = pacing;
     }
 
@@ -214,7 +217,7 @@ public final class RequestQueue {
             }
         } else if (source.requests.size() < CLIENT_REQUESTS_MAX
                 && source.bytes + size <= CLIENT_BYTES_MAX
-                && (known != null || evictToFit(size, source.bytes + size))) {
+                && (known != null || evictToFit(size + REQUEST_OVERHEAD_BYTES, source.bytes + size))) {
             source.requests.add(known == null ? add(request, size, tick) : known);
             source.bytes += size;
             if (!clientQueue(client).sources.contains(source)) {
@@ -247,7 +250,7 @@ public final class RequestQueue {
         requestCount++;
         queue.byKey.put(Key.of(request.statement()), pending);
         queue.byArrival.put(pending.arrivalNumber, pending);
-        bytes += size;
+        bytes += size + REQUEST_OVERHEAD_BYTES;
         adjustUnproposedTotals(pending, queue, 1);
         if (queue.byArrival.size() > CLIENT_IN_FLIGHT_MAX) {
             backloggedClients.add(client);
@@ -303,7 +306,7 @@ public final class RequestQueue {
 
     /** Evicts unproposed requests from the largest sources above {@code ownBytes} until {@code size} more bytes fit. */
     private boolean evictToFit(long size, long ownBytes) {
-        while (bytes + size > BYTES_MAX) {
+        while (size > freeBytes()) {
             Source largest = null;
             QueuedRequest newest = null;
             for (ClientQueue queue : clientQueues.values()) {
@@ -368,8 +371,8 @@ public final class RequestQueue {
         return requestCount;
     }
 
-    long bytes() {
-        return bytes;
+    long freeBytes() {
+        return bytesMax - bytes;
     }
 
     public boolean hasUnproposed() {
@@ -610,7 +613,7 @@ public final class RequestQueue {
         } else {
             adjustUnproposedTotals(pending, queue, -1);
         }
-        bytes -= pending.bytes;
+        bytes -= pending.bytes + REQUEST_OVERHEAD_BYTES;
         queue.byArrival.remove(pending.arrivalNumber);
         queue.deferred.requests.remove(pending);
         queue.sources.forEach(source -> source.remove(pending));

@@ -77,7 +77,7 @@ public final class SpreadRequests {
      * {@code ownBytes} bytes are considered.
      */
     private boolean evictToFit(long size, long ownBytes) {
-        while (state.queue.bytes() + bytes + size > RequestQueue.BYTES_MAX) {
+        while (bytes + size > state.queue.freeBytes()) {
             ClientRequests most = null;
             for (ClientRequests share : byClient.values()) {
                 if (share.bytes > (most == null ? ownBytes : most.bytes)) {

@@ -34,9 +34,6 @@ public final class Admission {
 
     static final long CLIENT_BYTES_MAX = 4L << 20;
 
-    /** The limit for all clients together. */
-    static final long ALL_CLIENTS_BYTES_MAX = 32L << 20;
-
     /** How long a misbehaving sender is blocked. It can cost at most one invalid signature per period. */
     static final long BLOCK_NANOS = TimeUnit.MILLISECONDS.toNanos(100);
 
@@ -56,6 +53,8 @@ public final class Admission {
             return false;
         }
     }
+
+    private final long allClientsBytesMax;
 
     @GuardedBy("this")
     private final Map<NodeId, SenderUsage> usageBySender = new HashMap<>();
@@ -108,6 +107,10 @@ public final class Admission {
         }
     }
 
+    public Admission(long allClientsBytesMax) {
+        this.allClientsBytesMax = allClientsBytesMax;
+    }
+
     /** Admits a frame if there is capacity. An admitted frame must be {@linkplain #release released} exactly once. */
     public synchronized boolean admit(NodeId from, int bytes, FlowControl flow) {
         Penalty penalty = penalties.get(from);
@@ -129,13 +132,13 @@ public final class Admission {
     private boolean tryReserve(NodeId from, int bytes, FlowControl flow) {
         SenderUsage use = usageBySender.computeIfAbsent(from, node -> new SenderUsage());
         boolean fits = use.messages == 0 || (use.messages < messagesMax(from) && use.bytes + bytes <= bytesMax(from));
-        boolean fitsAll = from.isReplica() || allClientsBytes == 0 || allClientsBytes + bytes <= ALL_CLIENTS_BYTES_MAX;
+        boolean fitsAll = from.isReplica() || allClientsBytes == 0 || allClientsBytes + bytes <= allClientsBytesMax;
         if (fits && fitsAll) {
             use.messages++;
             use.bytes += bytes;
             allClientsBytes += from.isClient() ? bytes : 0;
         }
-        boolean crowded = from.isClient() && allClientsBytes >= ALL_CLIENTS_BYTES_MAX / 2;
+        boolean crowded = from.isClient() && allClientsBytes >= allClientsBytesMax / 2;
         if (use.isIdle()) {
             usageBySender.remove(from);
         } else if (!eraEnded && (crowded || use.exceedsFraction(from, 2)) && !use.pausedFlows.contains(flow)) {

@@ -12,6 +12,7 @@ import io.pbft.protocol.validation.VerifierContext;
 import io.pbft.replica.StateMachine;
 import io.pbft.replica.core.Config;
 import io.pbft.replica.core.Recovered;
+import io.pbft.replica.core.ReplicaHeap;
 import io.pbft.replica.core.replicated.StoredSettings;
 import io.pbft.replica.server.ReplicaFolder;
 import io.pbft.replica.server.config.ClientEditGuard;
@@ -77,7 +78,7 @@ final class EraConfiguration {
                 id, cluster.quorum().faulty(), cluster.era().number(), services.builds(), names, emptyState, lostState);
     }
 
-    Config coreConfig(EraStore eras) {
+    Config coreConfig(EraStore eras, ReplicaHeap heap) {
         return new Config(
                 id,
                 cluster.quorum(),
@@ -86,7 +87,8 @@ final class EraConfiguration {
                 storedConfig.parameterHistory(),
                 storedConfig.genesisRegistry(),
                 cluster.era(),
-                eras.recentProofs(cluster.era().number()));
+                eras.recentProofs(cluster.era().number()),
+                heap);
     }
 
     /** @param served supplies the current client keys */

@@ -2,12 +2,15 @@ package io.pbft.replica.server.runtime;
 
 import io.pbft.checkpoint.io.Threads;
 import io.pbft.protocol.ClusterConfig;
+import io.pbft.protocol.membership.HeapEstimate;
 import io.pbft.replica.core.Input;
+import io.pbft.replica.core.ReplicaHeap;
 import io.pbft.replica.driver.ReplicaDriver;
 import io.pbft.replica.host.limits.ServiceCallTracker;
 import io.pbft.replica.ledger.VoterLedger;
 import io.pbft.replica.recovery.ExecutedBatches;
 import io.pbft.replica.server.ReplicaFolder;
+import io.pbft.replica.server.ReplicaServer;
 import io.pbft.replica.server.ServerOptions;
 import io.pbft.replica.server.admin.RecentEvents;
 import io.pbft.replica.server.config.JarServices;
@@ -22,15 +25,21 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.ConcurrentSkipListSet;
+import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.function.Consumer;
 import java.util.function.Supplier;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /** Contains the identity, the inbox and the counters that the parts of an {@link EraServer} share. */
 final class EraContext {
+    private static final Logger LOG = LoggerFactory.getLogger(ReplicaServer.class);
+
     final int id;
     final ClusterConfig cluster;
     final ReplicaFolder directory;
     final ServerOptions options;
+    final ReplicaHeap heap;
     final OpenResources resources;
     final Inbox inbox = new Inbox();
     final MessageCounters counters = new MessageCounters();
@@ -54,6 +63,7 @@ final class EraContext {
     volatile Optional<ExecutedBatches> executedBatches = Optional.empty();
 
     private final Supplier<ReplicaDriver> driver;
+    private final AtomicBoolean hasWarnedOfHeap = new AtomicBoolean();
     private final Consumer<Throwable> haltSubmitter = this::submitHalt;
 
     /** @param driver supplies the driver, which is created after the storage and the network that report to it */
@@ -68,6 +78,7 @@ final class EraContext {
         this.cluster = cluster;
         this.directory = directory;
         this.options = options;
+        this.heap = new ReplicaHeap(options.heapBytes());
         this.services = new ServiceReporter(services);
         this.javaRelease = new JavaReleaseRecord(directory, services);
         this.driver = driver;
@@ -104,6 +115,13 @@ final class EraContext {
             executed.recordCall(call);
             stopwatch.onCall(call);
         });
+    }
+
+    /** Warns once per era if the heap is too small for this many clients. */
+    void checkHeap(long clients) {
+        HeapEstimate.warning(cluster.parameters(), clients, id, heap.heapBytes())
+                .filter(_ -> !hasWarnedOfHeap.getAndSet(true))
+                .ifPresent(LOG::warn);
     }
 
     /** Queues an input for the core's thread. */

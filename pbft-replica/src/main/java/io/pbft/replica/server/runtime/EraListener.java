@@ -174,6 +174,9 @@ final class EraListener implements DriverListener {
     @Override
     public void onClientsChanged(Map<Integer, PublicKey> clients, List<Succession> successions) {
         network.setClients(clients, successions);
+        context.checkHeap(clients.keySet().stream()
+                .filter(id -> id < Administrators.FIRST_ID)
+                .count());
     }
 
     @Override

@@ -61,6 +61,7 @@ final class EraMonitoring {
         clusterMonitor.setHighestCommitSource(() -> highestCommit(driver));
         clusterMonitor.setVoteSource(() -> driver.voteReport(verifier));
         clusterMonitor.setDivergenceSource(loop::divergentBatch);
+        clusterMonitor.setHeapBytes(context.heap.heapBytes());
         clusterMonitor.setRoundTripSource(context.roundTripMillis);
         this.adminSources = new AdminEndpoint.Sources(
                 this::status,

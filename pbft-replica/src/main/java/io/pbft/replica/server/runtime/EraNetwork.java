@@ -43,7 +43,7 @@ final class EraNetwork {
     private final JarVersionCheck jarCheck;
     private final PeerConnections peers;
     private final Supplier<ClusterMonitor> clusterMonitor;
-    private final Admission admission = new Admission();
+    private final Admission admission;
     private final FrameRouter frameRouter = new FrameRouter();
     private final NextEraFrames nextEraFrames;
     private final VerifierPool verifiers;
@@ -76,6 +76,7 @@ final class EraNetwork {
         this.jarCheck = jarCheck;
         this.clusterMonitor = clusterMonitor;
         this.peers = peers;
+        this.admission = new Admission(context.heap.framesFromClients());
         this.nextEraFrames = new NextEraFrames(context.cluster.era().number());
         this.verifiers = context.resources.add(createVerifierPool(verifier));
         this.transport = openTransport(
@@ -86,6 +87,7 @@ final class EraNetwork {
                                 context.directory,
                                 privateKey,
                                 context.options)
+                        .withQueuedBytesMax(context.heap.framesToPeer(), context.heap.framesToClients())
                         .withGreeting(peers.localGreeting()));
     }
 

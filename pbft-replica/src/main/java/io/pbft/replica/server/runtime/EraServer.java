@@ -10,7 +10,6 @@ import io.pbft.protocol.NodeId;
 import io.pbft.protocol.Sealer;
 import io.pbft.protocol.Verifier;
 import io.pbft.protocol.codec.Codec;
-import io.pbft.protocol.membership.HeapEstimate;
 import io.pbft.protocol.membership.ServiceReport;
 import io.pbft.protocol.message.CheckpointCertificate;
 import io.pbft.protocol.message.Signed;
@@ -98,7 +97,7 @@ public final class EraServer implements AutoCloseable {
             PeerConfigTracker neighbours = configuration.peerConfigs();
             AtomicReference<Map<Integer, PublicKey>> served = new AtomicReference<>(Map.of());
             Verifier verifier = configuration.createVerifier(scheme, served::get);
-            Config config = configuration.coreConfig(eras);
+            Config config = configuration.coreConfig(eras, context.heap);
             // The state store's thread writes to the ledger, so the ledger must be closed after the store.
             OpenResources closedAfterStorage = new OpenResources(id);
             context.resources.<AutoCloseable>add(closedAfterStorage::closeAll);
@@ -244,11 +243,7 @@ public final class EraServer implements AutoCloseable {
             LOG.warn("a cluster with checkpointInterval=1 cannot be repaired after a bug in a service."
                     + " Choose at least 2");
         }
-        HeapEstimate.warning(
-                        context.cluster.parameters(),
-                        context.id,
-                        Runtime.getRuntime().maxMemory())
-                .ifPresent(LOG::warn);
+        context.checkHeap(context.cluster.clients().size());
         if (context.isLearner()) {
             LOG.info(
                     "replica {} is joining on {}: it fetches the state from replicas {} and then starts voting",

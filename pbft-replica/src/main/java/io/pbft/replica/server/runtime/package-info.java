@@ -39,10 +39,11 @@
  * <h2>Bounds of the queues</h2>
  *
  * <p>Most queues have no capacity, because their producers must not block. A limit on the producers protects them instead.
+ * {@code ReplicaHeap} derives the limits for all clients together, and that of a peer's send queue, from the heap.
  *
  * <ul>
  *   <li>{@code Admission} limits the frames in {@code VerifierThreads} and {@code Inbox} to 4,096 or 16 MiB per replica, 256
- *       or 4 MiB per client, and 32 MiB for all clients. Each completion in {@code Inbox} belongs to a write that the core
+ *       or 4 MiB per client, and a total for all clients. Each completion in {@code Inbox} belongs to a write that the core
  *       has started.
  *   <li>{@code JournalWriter} holds 8,192 items, and then blocks the core.
  *   <li>The log window limits the checkpoints in {@code StateWriterThread}, although each view change can admit a further

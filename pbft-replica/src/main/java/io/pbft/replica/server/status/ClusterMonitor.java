@@ -116,6 +116,7 @@ public final class ClusterMonitor implements AutoCloseable {
 
     private volatile Supplier<Optional<DivergentBatch>> divergentBatch = Optional::empty;
     private volatile Supplier<VoteReport> votes = () -> new VoteReport(0, List.of(), false);
+    private volatile long heapBytes;
     private volatile boolean stopped;
     private int ticks;
 
@@ -162,6 +163,10 @@ public final class ClusterMonitor implements AutoCloseable {
         this.directory = directory;
         this.problemLog = new PeerProblemLog(self, quorum, cluster.parameters().clockSkewMillis());
         this.scheduler = Executors.newSingleThreadScheduledExecutor(DaemonThreads.factory("pbft-" + self + "-watch"));
+    }
+
+    public void setHeapBytes(long bytes) {
+        heapBytes = bytes;
     }
 
     /** Starts polling. {@code listening} is this replica's bind address. */
@@ -274,8 +279,10 @@ public final class ClusterMonitor implements AutoCloseable {
     }
 
     private void schedule(long nanos, Runnable task) {
+        // The executor would discard a failure. Peers repeat their requests.
+        Runnable logged = new PeriodicTask("a status task", task);
         try {
-            var unused = scheduler.schedule(task, nanos, TimeUnit.NANOSECONDS);
+            var unused = scheduler.schedule(logged, nanos, TimeUnit.NANOSECONDS);
         } catch (RejectedExecutionException e) {
             LOG.debug("replica {}: dropped a status task during shutdown", self);
         }
@@ -387,7 +394,7 @@ public final class ClusterMonitor implements AutoCloseable {
                 DirectoryMarkers.hasRejoined(new ReplicaFolder(directory), status.era()),
                 votes.get(),
                 EvidenceStore.encodedProofs(evidence, accused),
-                Runtime.getRuntime().maxMemory(),
+                heapBytes,
                 dataInMemory,
                 haltedLearners(status));
     }

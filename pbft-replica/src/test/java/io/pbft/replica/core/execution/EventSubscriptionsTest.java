@@ -21,6 +21,7 @@ import io.pbft.replica.core.Effects;
 import io.pbft.replica.core.Input;
 import io.pbft.replica.core.Promise;
 import io.pbft.replica.core.Recovered;
+import io.pbft.replica.core.ReplicaHeap;
 import io.pbft.replica.core.admin.Registry;
 import io.pbft.replica.core.state.ReplicaState;
 import java.util.List;
@@ -103,7 +104,7 @@ class EventSubscriptionsTest {
     /** Clients that use their full limit must not lock out a new client. */
     @Test
     void clientWithMostRequestsIsEvictedFirst() {
-        int greedy = EventSubscriptions.TOTAL_BYTES_MAX / EventSubscriptions.CLIENT_BYTES_MAX;
+        int greedy = (int) ReplicaHeap.LARGEST.subscriptions() / EventSubscriptions.CLIENT_BYTES_MAX;
         ReplicaState state = CoreHarness.newState(world.config(0), Recovered.nothing());
         EventSubscriptions followers = new EventSubscriptions(state, (Registry) state.registry);
         for (int client = 0; client < greedy; client++) {

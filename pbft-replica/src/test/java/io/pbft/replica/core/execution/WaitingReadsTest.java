@@ -5,12 +5,13 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.pbft.crypto.Bytes;
 import io.pbft.protocol.Limits;
 import io.pbft.protocol.message.client.ReadRequest;
+import io.pbft.replica.core.ReplicaHeap;
 import org.junit.jupiter.api.Test;
 
 class WaitingReadsTest {
     private static final Bytes LARGE = Bytes.wrap(new byte[Limits.OPERATION_BYTES_MAX]);
 
-    private final WaitingReads reads = new WaitingReads();
+    private final WaitingReads reads = new WaitingReads(ReplicaHeap.LARGEST.reads());
 
     private int add(int client, long afterSeq, Bytes operation, int times) {
         int added = 0;
@@ -47,7 +48,8 @@ class WaitingReadsTest {
         for (int client = 0; client < 100; client++) {
             added += add(client, 1, LARGE, 100);
         }
-        assertThat(added).isEqualTo((int) (WaitingReads.BYTES_MAX / (LARGE.size() + WaitingReads.READ_OVERHEAD_BYTES)));
+        assertThat(added)
+                .isEqualTo((int) (ReplicaHeap.LARGEST.reads() / (LARGE.size() + WaitingReads.READ_OVERHEAD_BYTES)));
         assertThat(polled(1)).isEqualTo(added);
         assertThat(add(7, 2, LARGE, 1)).isEqualTo(1);
     }

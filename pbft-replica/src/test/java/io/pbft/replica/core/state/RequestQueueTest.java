@@ -9,6 +9,7 @@ import io.pbft.protocol.message.Signed;
 import io.pbft.protocol.message.client.Request;
 import io.pbft.replica.core.CoreHarness;
 import io.pbft.replica.core.ExecutionParameters;
+import io.pbft.replica.core.ReplicaHeap;
 import io.pbft.replica.core.replicated.ClientTable;
 import java.util.Collections;
 import java.util.List;
@@ -19,7 +20,7 @@ class RequestQueueTest {
     private static final int MANY = 10_000;
 
     private final CoreHarness world = new CoreHarness(4);
-    private final RequestQueue queue = new RequestQueue(new ClientPacing(1));
+    private final RequestQueue queue = new RequestQueue(new ClientPacing(1), ReplicaHeap.LARGEST.requests());
     private final ClientTable table = new ClientTable(ExecutionParameters.of(0, 4, CoreHarness.PARAMETERS));
 
     private Signed<Request> request(int client, long number) {
@@ -257,10 +258,23 @@ class RequestQueueTest {
     }
 
     @Test
+    void tinyRequestsCountWithTheirObjectsAgainstTheWholeQueue() {
+        RequestQueue small = new RequestQueue(new ClientPacing(1), 100_000);
+
+        for (int number = 1; number <= 200; number++) {
+            small.offer(request(1, number), 0);
+        }
+
+        assertThat(small.size()).isBetween(100, 170);
+        small.removeClient(1);
+        assertThat(small.freeBytes()).isEqualTo(100_000);
+    }
+
+    @Test
     void fullQueueEvictsLargestClients() {
         String large = "x".repeat(Limits.OPERATION_BYTES_MAX);
         long each = RequestQueue.CLIENT_BYTES_MAX / Limits.OPERATION_BYTES_MAX - 1;
-        int greedy = (int) (RequestQueue.BYTES_MAX / RequestQueue.CLIENT_BYTES_MAX) + 1;
+        int greedy = (int) (ReplicaHeap.LARGEST.requests() / RequestQueue.CLIENT_BYTES_MAX) + 1;
         int taken = 0;
         for (int client = 0; client < greedy; client++) {
             taken = 0;
@@ -270,7 +284,7 @@ class RequestQueueTest {
         }
         // The queue is full when the last client starts, so its share comes from evicting the earlier clients'
         // requests.
-        long share = RequestQueue.BYTES_MAX / greedy / Limits.OPERATION_BYTES_MAX;
+        long share = ReplicaHeap.LARGEST.requests() / greedy / Limits.OPERATION_BYTES_MAX;
         assertThat((long) taken).isBetween(share - 1, share + 1);
         // Proposed requests cannot be evicted.
         int waits = queue.size();

@@ -5,12 +5,13 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.pbft.protocol.Limits;
 import io.pbft.protocol.NodeId;
+import io.pbft.replica.core.ReplicaHeap;
 import java.util.ArrayList;
 import java.util.List;
 import org.junit.jupiter.api.Test;
 
 class AdmissionTest {
-    private final Admission admission = new Admission();
+    private final Admission admission = new Admission(ReplicaHeap.LARGEST.framesFromClients());
 
     @Test
     void floodingSenderLosesOnlyItsOwnMessages() {
@@ -87,7 +88,7 @@ class AdmissionTest {
     @Test
     void totalClientLimitDoesNotAffectReplicas() {
         int share = (int) Admission.CLIENT_BYTES_MAX;
-        int clients = (int) (Admission.ALL_CLIENTS_BYTES_MAX / share);
+        int clients = (int) (ReplicaHeap.LARGEST.framesFromClients() / share);
         for (int i = 0; i < clients; i++) {
             assertThat(admission.admit(NodeId.client(i), share, new CountingFlow()))
                     .isTrue();

@@ -23,6 +23,7 @@ import io.pbft.protocol.message.Message;
 import io.pbft.protocol.message.Signed;
 import io.pbft.protocol.message.client.Request;
 import io.pbft.protocol.message.client.SpreadRequest;
+import io.pbft.replica.core.ReplicaHeap;
 import io.pbft.replica.driver.DriverFixture;
 import java.util.ArrayList;
 import java.util.Collections;
@@ -50,7 +51,7 @@ class VerificationCostTest {
     private final AtomicInteger backgroundChecks = new AtomicInteger();
     private final CompletableFuture<Boolean> backgroundMayRun = new CompletableFuture<>();
     private final Inbox inbox = new Inbox();
-    private final Admission admission = new Admission();
+    private final Admission admission = new Admission(ReplicaHeap.LARGEST.framesFromClients());
     private boolean primary;
     private long nanos;
     private long number;

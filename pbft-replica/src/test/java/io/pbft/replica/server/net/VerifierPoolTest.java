@@ -21,6 +21,7 @@ import io.pbft.protocol.message.Commit;
 import io.pbft.protocol.message.Message;
 import io.pbft.protocol.message.Signed;
 import io.pbft.protocol.message.client.Request;
+import io.pbft.replica.core.ReplicaHeap;
 import io.pbft.replica.driver.DriverFixture;
 import java.util.ArrayList;
 import java.util.List;
@@ -37,7 +38,7 @@ import org.junit.jupiter.params.provider.ValueSource;
 
 @Timeout(60)
 class VerifierPoolTest {
-    private final Admission admission = new Admission();
+    private final Admission admission = new Admission(ReplicaHeap.LARGEST.framesFromClients());
     private final Inbox inbox = new Inbox();
     private final MessageCounters counters = new MessageCounters();
     private final BlockingQueue<Throwable> failures = new LinkedBlockingQueue<>();

@@ -10,6 +10,7 @@ import io.pbft.protocol.message.Commit;
 import io.pbft.protocol.message.client.Request;
 import io.pbft.replica.core.Effect;
 import io.pbft.replica.core.Input;
+import io.pbft.replica.core.ReplicaHeap;
 import io.pbft.replica.driver.DriverFixture;
 import io.pbft.replica.server.net.Admission;
 import io.pbft.replica.server.net.CountingFlow;
@@ -27,7 +28,7 @@ class CoreLoopTest {
 
     private final AtomicLong nanos = new AtomicLong();
     private final Inbox inbox = new Inbox();
-    private final Admission admission = new Admission();
+    private final Admission admission = new Admission(ReplicaHeap.LARGEST.framesFromClients());
     private final List<Effect> effects = new ArrayList<>();
     private final DriverFixture bench = new DriverFixture(input -> List.copyOf(effects));
     private final List<NodeId> greedy = new ArrayList<>();

@@ -89,7 +89,8 @@ public record EraOutline(
     }
 
     public boolean needsMoreHeapThan(ClusterConfig before) {
-        return HeapEstimate.bytes(parameters) > HeapEstimate.bytes(before.parameters());
+        int clients = before.clients().size();
+        return HeapEstimate.bytes(parameters, clients) > HeapEstimate.bytes(before.parameters(), clients);
     }
 
     /** Returns the members that take their ledgers with them. */

@@ -135,7 +135,8 @@ final class EraRisks {
     private void reviewHeaps(EraOutline after, ReplicaReports reports) {
         if (after.needsMoreHeapThan(cluster)) {
             new TreeMap<>(reports.byId())
-                    .forEach((id, report) -> HeapEstimate.warning(after.parameters(), id, report.heapBytes())
+                    .forEach((id, report) -> HeapEstimate.warning(
+                                    after.parameters(), cluster.clients().size(), id, report.heapBytes())
                             .ifPresent(text -> findings.risk(AVAILABILITY, text)));
         }
     }
