@@ -64,7 +64,7 @@ public final class FixedRateClient implements SimNetwork.Endpoint, ClientProcess
     public List<Long> write(int count, long intervalMicros) {
         latenciesMillis.clear();
         for (int i = 0; i < count; i++) {
-            world.eventQueue().scheduleAfter(i * intervalMicros, this::submit);
+            world.eventQueue().scheduleAfter(i * intervalMicros, () -> submit("value"));
         }
         long deadline = world.now() + count * intervalMicros + LAST_REPLY_MICROS_MAX;
         while (latenciesMillis.size() < count && world.now() < deadline) {
@@ -74,12 +74,17 @@ public final class FixedRateClient implements SimNetwork.Endpoint, ClientProcess
         return latenciesMillis.stream().sorted().toList();
     }
 
-    private void submit() {
-        Call call = new Call(nextTicket++, "put", "key", "value", "");
+    /** Submits a write without running the cluster. */
+    public void submit(String value) {
+        Call call = new Call(nextTicket++, "put", "key", value, "");
         Bytes operation = call.encode();
         submittedMicros.put(call.number(), world.now());
         observer.onCallInvoked(node.index(), true, call, operation, false);
         client.step(new Input.Submit(call.number(), operation));
+    }
+
+    public boolean isIdle() {
+        return submittedMicros.isEmpty();
     }
 
     private void recordLatency(long ticket) {

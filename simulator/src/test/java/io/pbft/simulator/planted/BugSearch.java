@@ -9,6 +9,7 @@ import io.pbft.simulator.JarChangeScenario;
 import io.pbft.simulator.LedgerBudgetScenario;
 import io.pbft.simulator.NodeFault;
 import io.pbft.simulator.OutcomeScenario;
+import io.pbft.simulator.OverloadScenario;
 import io.pbft.simulator.PauseScenario;
 import io.pbft.simulator.RejoinScenario;
 import io.pbft.simulator.RepairScenario;
@@ -52,6 +53,7 @@ public final class BugSearch implements LongFunction<String> {
     private final boolean hold;
     private final boolean rejoin;
     private final boolean clientLoad;
+    private final boolean overload;
     private final AttackPlan attack;
     private final int attackSeconds;
     private final Pattern aim;
@@ -67,7 +69,8 @@ public final class BugSearch implements LongFunction<String> {
      *     {@code repair} selects {@link RepairScenario}, {@code outcomes} selects {@link OutcomeScenario},
      *     {@code exclusion} selects {@link ConfirmationDelay}, {@code jar-change} selects {@link JarChangeScenario},
      *     {@code pause} selects {@link PauseScenario}, {@code hold} selects {@link HeldTimerScenario},
-     *     {@code rejoin} selects {@link RejoinScenario}, {@code client-load} selects {@link ClientLoadScenario}, and
+     *     {@code rejoin} selects {@link RejoinScenario}, {@code client-load} selects {@link ClientLoadScenario},
+     *     {@code overload} selects {@link OverloadScenario}, and
      *     {@code attack} runs the {@link AttackPlan} after it, for the seconds after that or ten minutes
      * @param aim a regular expression; runs whose command line does not match it are skipped
      */
@@ -88,6 +91,7 @@ public final class BugSearch implements LongFunction<String> {
         hold = words.remove("hold");
         rejoin = words.remove("rejoin");
         clientLoad = words.remove("client-load");
+        overload = words.remove("overload");
         if ((rollout || timers) && !words.contains("--organizations")) {
             // A campaign does not vary the level of a user's service either.
             words.addAll(List.of("--feature-level", Integer.toString(FeatureLevel.NEWEST)));
@@ -134,6 +138,9 @@ public final class BugSearch implements LongFunction<String> {
         }
         if (clientLoad) {
             return ClientLoadScenario.firstViolation(seed);
+        }
+        if (overload) {
+            return OverloadScenario.firstViolation(seed);
         }
         if (pause) {
             return PauseScenario.firstViolation(seed);
