@@ -147,17 +147,22 @@ public final class BackupCheck {
                         known.isPresent() ? "The backup is valid." : "The backup is intact, but it could be forged.",
                         describeContent(whole.header(), whole.totals())
                                 + (certified == 0 ? "" : " Batches with a certified outcome: " + certified + "."),
-                        known.isPresent()
-                                ? "Replicas " + BackupTrust.signers(whole.header())
-                                        + " of the cluster signed this state."
-                                : "Replicas " + BackupTrust.signers(whole.header())
-                                        + " signed it, according to the keys in the backup itself. To check"
-                                        + " that it comes from your cluster, use --config cluster.json instead.",
+                        describeSigners(BackupTrust.signers(whole.header()), known.isPresent()),
                         whole.isUpToDate()
                                 ? "According to the machine that wrote it, a quorum confirmed that it was up to date."
                                 : "It was not confirmed as up to date, so it may lack writes that were acknowledged"
                                         + " before it was taken."),
                 document);
+    }
+
+    private static String describeSigners(List<Integer> signers, boolean trusted) {
+        if (!trusted) {
+            return "Replicas " + signers + " signed it, according to the keys in the backup itself. To check that it"
+                    + " comes from your cluster, use --config cluster.json instead.";
+        }
+        return signers.isEmpty()
+                ? "The cluster's configuration names this state as its initial one, so it needs no signatures."
+                : "Replicas " + signers + " of the cluster signed this state.";
     }
 
     static String describeContent(BackupFile.Header head, BackupFile.EntrySummary passed) {

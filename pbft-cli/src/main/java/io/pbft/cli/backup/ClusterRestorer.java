@@ -38,13 +38,13 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.TreeMap;
-import java.util.concurrent.Executor;
 import java.util.concurrent.LinkedBlockingQueue;
+import java.util.concurrent.atomic.AtomicBoolean;
 import org.jspecify.annotations.Nullable;
 
 /**
  * Seeds the replicas of a new cluster with a state from a backup. If their private keys are here, the result looks as if
- * all replicas had stopped right after a checkpoint: each has the state and a journaled certificate signed by a quorum.
+ * all replicas had stopped right after a checkpoint. Each has the state and a journaled certificate signed by a quorum.
  * Otherwise, the configuration names the state, as that of a successor does, and the state becomes an
  * {@link InitialStateFile}. The protocol is not involved.
  *
@@ -58,7 +58,6 @@ public final class ClusterRestorer implements AutoCloseable {
     private static final long BYTES_PER_CHECKPOINT = 16L << 20;
 
     private final Path directory;
-    private final CallbackExecutor completions = new CallbackExecutor();
     private final TemporaryState state;
     private final Map<Bytes, Optional<Bytes>> copiedEntries = new TreeMap<>();
     private final List<Bytes> oldSystemKeys = new ArrayList<>();
@@ -199,11 +198,23 @@ public final class ClusterRestorer implements AutoCloseable {
     /** Journals the certificate and marks the replica as having run. */
     private void journalCertificate(CheckpointCertificate proof, ReplicaFolder folder) {
         JournalEntry entry = new JournalEntry(JournalEntry.Kind.STABLE, 0, 0, Bytes.wrap(Codec.encode(proof)));
-        try (SegmentJournal journal = SegmentJournal.open(folder.path(), completions, completions::onFailure)) {
+        // The journal's callbacks must run on the thread that uses it.
+        LinkedBlockingQueue<Runnable> callbacks = new LinkedBlockingQueue<>();
+        AtomicBoolean durable = new AtomicBoolean();
+        try (SegmentJournal journal = SegmentJournal.open(
+                folder.path(),
+                callbacks::add,
+                failure -> callbacks.add(() -> {
+                    throw failure;
+                }))) {
             journal.load();
-            completions.expectCallback();
-            journal.append(() -> List.of(entry), completions::markCompleted);
-            completions.await();
+            journal.append(() -> List.of(entry), () -> durable.set(true));
+            while (!durable.get()) {
+                callbacks.take().run();
+            }
+        } catch (InterruptedException e) {
+            Thread.currentThread().interrupt();
+            throw new StorageFailure("interrupted while waiting for a disk write", e);
         }
         DirectoryMarkers.setStarted(folder);
     }
@@ -212,45 +223,5 @@ public final class ClusterRestorer implements AutoCloseable {
     @Override
     public void close() {
         state.close();
-    }
-
-    /** Runs storage callbacks on the calling thread. */
-    private static final class CallbackExecutor implements Executor {
-        private final LinkedBlockingQueue<Runnable> tasks = new LinkedBlockingQueue<>();
-        private int pendingCount;
-        private @Nullable StorageFailure failure;
-
-        @Override
-        public void execute(Runnable task) {
-            tasks.add(task);
-        }
-
-        void onFailure(StorageFailure cause) {
-            tasks.add(() -> failure = cause);
-        }
-
-        void expectCallback() {
-            pendingCount++;
-        }
-
-        void markCompleted() {
-            pendingCount--;
-        }
-
-        /** Blocks until all expected callbacks have run. */
-        void await() {
-            while (pendingCount > 0) {
-                try {
-                    tasks.take().run();
-                } catch (InterruptedException e) {
-                    Thread.currentThread().interrupt();
-                    throw new StorageFailure("interrupted while waiting for a disk write", e);
-                }
-                StorageFailure known = failure;
-                if (known != null) {
-                    throw known;
-                }
-            }
-        }
     }
 }

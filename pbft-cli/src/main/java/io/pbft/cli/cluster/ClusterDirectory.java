@@ -359,7 +359,7 @@ public record ClusterDirectory(Path path) {
                 new Administrators(admins.needed(), adminKeys));
     }
 
-    /** Tells the operator how to start the cluster that {@link #create} has returned. */
+    /** Returns the instructions for starting the cluster that {@link #create} has returned. */
     public String describeFirstStart(ClusterConfig cluster) {
         if (!Files.exists(replicaDirectory(0))) {
             return "Copy each pack in " + publicPackFile(0).getParent() + " to its replica's machine"

@@ -7,7 +7,7 @@ import java.util.Map;
 import java.util.TreeMap;
 import picocli.CommandLine.Option;
 
-/** Overrides the default parameters of a new cluster, or those that it inherits from a backup. */
+/** Overrides the default or inherited parameters of a new cluster. */
 public final class ParameterOptions {
     @Option(names = "--parameter", paramLabel = "NAME=VALUE", description = "Set a protocol parameter. Repeatable.")
     private Map<String, Integer> overrides = new TreeMap<>();

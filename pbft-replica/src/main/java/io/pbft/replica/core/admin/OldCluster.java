@@ -25,8 +25,8 @@ public final class OldCluster {
     private final int requiredSignatures;
 
     /**
-     * @param cluster a configuration of the old cluster. It supplies what a state lacks before the first reconfiguration,
-     *     so the caller must have verified it, unless it uses only a {@link #certifiedConfig}
+     * @param cluster a configuration of the old cluster. It supplies the replicas and parameters if the state has no plan.
+     *     The caller must therefore verify it, or use only the {@link #certifiedConfig}
      * @param system the certified system entries of the backup
      */
     public OldCluster(ClusterConfig cluster, List<StateView.Entry> system) {

@@ -15,7 +15,7 @@ final class LogReplay {
     private final long snapshotZxid;
     private final Consumer<String> warnings;
 
-    /** The logs without padding, except those whose end is proven by the next zxid of the same epoch. */
+    /** One risk per log without padding. It is removed if the next zxid proves that the log is complete. */
     private final List<String> truncationRisks = new ArrayList<>();
 
     private int risksBeforeLastZxid;
