@@ -16,7 +16,7 @@ import java.util.TreeMap;
 import java.util.TreeSet;
 import java.util.function.BiConsumer;
 
-/** Restores each client's ID, name, permissions, quota and revocation with a new key, because services store data for these IDs. */
+/** Restores each client's ID, name, permissions, quota and revocation with a new key, because services store data by ID. */
 final class RestoredClients {
     /** The old clients, by the keys of their system entries. */
     private final Map<Bytes, Registration> registered = new TreeMap<>();

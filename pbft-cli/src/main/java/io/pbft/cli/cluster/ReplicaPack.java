@@ -110,12 +110,14 @@ public final class ReplicaPack {
             ClusterConfig first = pack.has("firstCluster") ? parseConfig(file, pack, "firstCluster") : cluster;
             if (PublicPack.isPublicPack(pack)) {
                 PublicPack.requireGeneratedHere(file, pack, directory.path());
-                // An interrupted unpacking may have left the directory, but the key of another replica must survive.
-                if (Files.exists(ReplicaFolder.of(directory.path(), id).key())) {
+                // An interrupted unpacking may have left the directory, but another replica's key and data must
+                // survive.
+                ReplicaFolder folder = ReplicaFolder.of(directory.path(), id);
+                if (Files.exists(folder.key()) || Files.exists(folder.journal())) {
                     requireCreatable(file, directory.replicaDirectory(id));
                 }
                 if (!pack.has("joins")) {
-                    InitialStateFile.install(file, cluster, ReplicaFolder.of(directory.path(), id));
+                    InitialStateFile.install(file, cluster, folder);
                 }
                 writeReplicaFiles(file, directory, cluster, id, pack, ReplicaFolder::markNew, first);
                 return id;

@@ -21,6 +21,7 @@ import io.pbft.protocol.ClusterConfig;
 import io.pbft.protocol.ProtocolParameters;
 import io.pbft.protocol.membership.InitialServices;
 import io.pbft.replica.kv.KvStateMachine;
+import io.pbft.replica.server.ReplicaFolder;
 import io.pbft.replica.server.disk.BackupFile;
 import java.io.DataInputStream;
 import java.io.DataOutputStream;
@@ -195,6 +196,19 @@ class RestoredLayoutTest {
 
         Files.copy(pack(0).resolveSibling(state), pack.resolveSibling(state));
         assertThat(ReplicaPack.unpackIfAbsent(pack, host(0))).isZero();
+    }
+
+    @Test
+    void packDoesNotOverwriteTheStateOfAnOldReplicaWhoseKeyWasRemoved() throws IOException {
+        restoreWithPublicKeys();
+        ReplicaFolder former = ReplicaFolder.of(host(0).path(), 0);
+        Files.createDirectories(former.journal());
+        Files.createDirectories(former.state());
+        Path state = Files.writeString(InitialStateFile.of(former), "last copy");
+
+        assertThatThrownBy(() -> ReplicaPack.unpackIfAbsent(pack(0), host(0))).hasMessageContaining("cannot unpack");
+
+        assertThat(state).hasContent("last copy");
     }
 
     @Test

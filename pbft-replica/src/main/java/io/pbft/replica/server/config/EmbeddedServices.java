@@ -16,8 +16,8 @@ public final class EmbeddedServices {
     /**
      * Refuses the first start of a founding replica if the founders have excluded its services. Any other start, including a
      * rejoin, is allowed, because the cluster may confirm all outcomes by now, and the replica cannot know that before it has
-     * caught up. The same applies to a successor or a restored cluster, whose setting is in its initial state. Such a replica refuses the
-     * calls to these services instead.
+     * caught up. The same applies to a successor or a restored cluster, whose setting is in its initial state. Such a replica
+     * refuses the calls to these services instead.
      *
      * @throws ConfigException if the services would be refused
      */
