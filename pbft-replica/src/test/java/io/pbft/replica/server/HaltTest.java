@@ -9,6 +9,7 @@ import ch.qos.logback.classic.spi.ILoggingEvent;
 import ch.qos.logback.core.AppenderBase;
 import io.pbft.checkpoint.StorageFailure;
 import io.pbft.checkpoint.io.Directories;
+import io.pbft.checkpoint.journal.SegmentJournal;
 import io.pbft.crypto.Bytes;
 import io.pbft.protocol.kv.KvOperation;
 import java.nio.file.Files;
@@ -69,7 +70,7 @@ class HaltTest {
         }
     }
 
-    /** Stops replica 2, so that every certificate has a vote of the replica that then starts as if it were new. */
+    /** Stops replica 2, so that every certificate has a vote of the replica that is then rolled back to an empty journal. */
     private Throwable haltForLostVotes(TestCluster cluster) throws Exception {
         cluster.stop(2);
         for (int i = 0; i < cluster.config.parameters().window() + 1; i++) {
@@ -80,7 +81,7 @@ class HaltTest {
         Directories.delete(folder.journal());
         Directories.delete(folder.state());
         Files.delete(folder.path().resolve("journal.mark"));
-        folder.markNew();
+        SegmentJournal.open(folder.path(), Runnable::run, _ -> {}).close();
         cluster.start(ID);
         return cluster.halts.get(ID).get(20, TimeUnit.SECONDS);
     }
