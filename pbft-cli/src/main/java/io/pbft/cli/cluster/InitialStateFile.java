@@ -33,13 +33,14 @@ public final class InitialStateFile {
         return replica.state().resolve("data.mdb");
     }
 
-    /** Copies the file next to a founding replica's pack, if its cluster has one. An interrupted call can be repeated. */
+    /** Creates a replica's directory from the file next to its pack. The directory appears only if the copy is complete. */
     static void install(Path pack, ClusterConfig cluster, ReplicaFolder replica) {
         Path file = pack.resolveSibling(name(cluster));
+        Path staging =
+                replica.path().resolveSibling("unpacking-" + replica.path().getFileName());
         try {
-            if (cluster.era().hasInitialState()) {
-                copy(file, replica);
-            }
+            copy(file, new ReplicaFolder(staging));
+            DurableFiles.rename(staging, replica.path());
         } catch (IOException e) {
             throw CliException.usage(
                     "Cannot install the cluster's initial state " + file + ": " + Phrases.describeFileError(e)

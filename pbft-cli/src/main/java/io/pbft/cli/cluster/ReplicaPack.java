@@ -110,13 +110,12 @@ public final class ReplicaPack {
             ClusterConfig first = pack.has("firstCluster") ? parseConfig(file, pack, "firstCluster") : cluster;
             if (PublicPack.isPublicPack(pack)) {
                 PublicPack.requireGeneratedHere(file, pack, directory.path());
-                // An interrupted unpacking may have left the directory, but another replica's key and data must
-                // survive.
                 ReplicaFolder folder = ReplicaFolder.of(directory.path(), id);
-                if (Files.exists(folder.key()) || Files.exists(folder.journal())) {
-                    requireCreatable(file, directory.replicaDirectory(id));
+                // An interrupted unpacking may have left the directory, but the files of another replica must survive.
+                if (Files.exists(folder.key()) || Files.exists(folder.journal()) || Files.exists(folder.state())) {
+                    requireCreatable(file, folder.path());
                 }
-                if (!pack.has("joins")) {
+                if (cluster.era().hasInitialState() && !pack.has("joins")) {
                     InitialStateFile.install(file, cluster, folder);
                 }
                 writeReplicaFiles(file, directory, cluster, id, pack, ReplicaFolder::markNew, first);

@@ -28,6 +28,8 @@ import java.io.DataOutputStream;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.nio.file.StandardCopyOption;
+import java.nio.file.attribute.PosixFilePermissions;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
@@ -191,6 +193,8 @@ class RestoredLayoutTest {
         String state = InitialStateFile.name(restoreWithPublicKeys());
         Path pack = Files.copy(pack(0), host(0).path().resolve("replica-0.pack"));
         assertThat(operator().toFile().list()).containsExactlyInAnyOrder("cluster.json", "client-0", "packs");
+        assertThat(Files.getPosixFilePermissions(pack(0).resolveSibling(state)))
+                .isEqualTo(PosixFilePermissions.fromString("rw-------"));
 
         assertThatThrownBy(() -> ReplicaPack.unpackIfAbsent(pack, host(0))).hasMessageContaining(state);
 
@@ -209,6 +213,22 @@ class RestoredLayoutTest {
         assertThatThrownBy(() -> ReplicaPack.unpackIfAbsent(pack(0), host(0))).hasMessageContaining("cannot unpack");
 
         assertThat(state).hasContent("last copy");
+    }
+
+    @Test
+    void failedCopyOfTheInitialStateCanBeRepeated() throws IOException {
+        String state = InitialStateFile.name(restoreWithPublicKeys());
+        Path pack = Files.copy(pack(0), host(0).path().resolve("replica-0.pack"));
+        Object[] provision = {"provision", "--first-start", "--dir", host(0).path(), "--pack", pack};
+        // A directory can be opened but not read, so the copy fails midway, as it does on a full disk.
+        Path copy = Files.createDirectory(pack.resolveSibling(state));
+        assertThat(CommandRun.of(provision).err()).contains("Cannot install");
+
+        Files.copy(pack(0).resolveSibling(state), copy, StandardCopyOption.REPLACE_EXISTING);
+        run(provision);
+
+        assertThat(host(0).replicaDirectory(0).resolve("state/data.mdb")).hasSameBinaryContentAs(copy);
+        assertThat(host(0).path()).isDirectoryNotContaining("glob:**/unpacking-*");
     }
 
     @Test
