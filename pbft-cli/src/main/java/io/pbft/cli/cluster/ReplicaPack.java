@@ -12,7 +12,6 @@ import io.pbft.protocol.ClusterConfig;
 import io.pbft.protocol.wire.Addresses;
 import io.pbft.replica.server.ReplicaFolder;
 import io.pbft.replica.server.config.SharedFiles;
-import io.pbft.replica.server.files.RejoinMarker;
 import io.pbft.replica.server.net.ReplicaIdentity;
 import io.pbft.support.CliException;
 import io.pbft.support.text.Phrases;
@@ -126,10 +125,7 @@ public final class ReplicaPack {
             Bytes key = privateKey(file, pack);
             boolean fresh = pack.path("neverStarted").asBoolean();
             if (fresh) {
-                ((ObjectNode) pack)
-                        .put("neverStarted", false)
-                        .put("privateKey", KeyFiles.storedPem(key, Optional.empty(), file.toString()));
-                DurableFiles.replace(file, JSON.writeValueAsBytes(pack), DurableFiles.OWNER_ONLY);
+                markUsed(file, pack, key);
             }
             writeReplicaFiles(
                     file, directory, cluster, id, pack, fresh ? ReplicaFolder::markNew : replicaFolder -> {}, first);
@@ -165,6 +161,13 @@ public final class ReplicaPack {
         }
     }
 
+    private static void markUsed(Path file, JsonNode pack, Bytes key) throws IOException {
+        ((ObjectNode) pack)
+                .put("neverStarted", false)
+                .put("privateKey", KeyFiles.storedPem(key, Optional.empty(), file.toString()));
+        DurableFiles.replace(file, JSON.writeValueAsBytes(pack), DurableFiles.OWNER_ONLY);
+    }
+
     private static int replicaId(JsonNode pack, @Nullable Integer expectedId) {
         int id = pack.get("replica").intValue();
         if (expectedId != null && expectedId != id) {
@@ -192,7 +195,7 @@ public final class ReplicaPack {
 
     /** Runs before {@link #provision} writes anything, and returns the files that the replica adopts from its peers. */
     public interface Review {
-        SharedFiles run(ClusterConfig cluster, int id, ReplicaFolder folder, Bytes privateKey);
+        SharedFiles run(ClusterConfig cluster, int id, ReplicaFolder folder, Bytes privateKey) throws IOException;
     }
 
     /**
@@ -206,15 +209,16 @@ public final class ReplicaPack {
             JsonNode pack = read(file);
             int id = replicaId(pack, expectedId);
             ReplicaFolder folder = ReplicaFolder.of(directory.path(), id);
-            boolean isSingleUse =
-                    PublicPack.isPublicPack(pack) || pack.path("neverStarted").asBoolean();
-            if (firstStart && (Files.exists(folder.path()) || (directory.hasConfig() && !isSingleUse))) {
+            boolean fresh = pack.path("neverStarted").asBoolean();
+            boolean hasFolder = Files.exists(folder.path());
+            // An interrupted unpacking leaves the directory without cluster.json, and can be repeated.
+            if (firstStart && (fresh || PublicPack.isPublicPack(pack)) && !(hasFolder && directory.hasConfig())) {
+                return unpackIfAbsent(file, directory, id);
+            }
+            if (firstStart && (hasFolder || directory.hasConfig())) {
                 throw CliException.usage("cannot provision replica " + id + " because " + directory.path()
                         + " already contains data. Nothing was changed. If the data is unusable, replace the volume"
                         + " and run: pbft provision --rejoin");
-            }
-            if (firstStart && isSingleUse) {
-                return unpackIfAbsent(file, directory, id);
             }
             ClusterConfig cluster = parseConfig(file, pack, "cluster");
             ClusterConfig first = pack.has("firstCluster") ? parseConfig(file, pack, "firstCluster") : cluster;
@@ -229,8 +233,11 @@ public final class ReplicaPack {
                     ? restoredKey(cluster, id, folder)
                     : privateKey(file, pack);
             SharedFiles files = review.run(cluster, id, folder, key);
-            Consumer<ReplicaFolder> mark = firstStart ? ReplicaFolder::markNew : _ -> new RejoinMarker(folder).set();
-            writeReplicaFiles(file, directory, cluster, id, pack, mark.andThen(files::writeTo), first);
+            if (fresh) {
+                markUsed(file, read(file), privateKey(file, pack));
+            }
+            Consumer<ReplicaFolder> mark = firstStart ? ReplicaFolder::markNew : files::prepareRejoin;
+            writeReplicaFiles(file, directory, cluster, id, pack, mark, first);
             return id;
         } catch (IOException e) {
             throw CliException.usage(

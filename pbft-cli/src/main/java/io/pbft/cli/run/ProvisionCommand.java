@@ -1,5 +1,6 @@
 package io.pbft.cli.run;
 
+import io.pbft.checkpoint.io.Libc;
 import io.pbft.cli.cluster.ClusterDirOption;
 import io.pbft.cli.cluster.ClusterDirectory;
 import io.pbft.cli.cluster.ReplicaPack;
@@ -8,9 +9,11 @@ import io.pbft.crypto.Bytes;
 import io.pbft.protocol.ClusterConfig;
 import io.pbft.replica.server.ReplicaFolder;
 import io.pbft.replica.server.config.SharedFiles;
-import io.pbft.replica.server.files.RejoinMarker;
 import io.pbft.replica.server.status.StartGuard;
+import io.pbft.support.CliException;
 import io.pbft.support.Exit;
+import java.io.IOException;
+import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.concurrent.Callable;
@@ -72,7 +75,7 @@ public final class ProvisionCommand implements Callable<Integer> {
     private boolean rejoin;
 
     @Override
-    public Integer call() {
+    public Integer call() throws IOException {
         if (firstStart == rejoin) {
             throw new ParameterException(spec.commandLine(), "specify either --first-start or --rejoin");
         }
@@ -84,9 +87,8 @@ public final class ProvisionCommand implements Callable<Integer> {
             id = chosenId;
             ReplicaFolder folder = ReplicaFolder.of(directory.path(), id);
             ClusterConfig cluster = directory.readNewestConfig();
-            SharedFiles files = review(cluster, id, folder, ReplicaPack.restoredKey(cluster, id, folder));
-            new RejoinMarker(folder).set();
-            files.writeTo(folder);
+            review(cluster, id, folder, ReplicaPack.restoredKey(cluster, id, folder))
+                    .prepareRejoin(folder);
         } else {
             throw new ParameterException(spec.commandLine(), rejoin ? "specify --id or --pack" : "specify --pack");
         }
@@ -97,7 +99,12 @@ public final class ProvisionCommand implements Callable<Integer> {
         return Exit.OK;
     }
 
-    private SharedFiles review(ClusterConfig cluster, int id, ReplicaFolder folder, Bytes privateKey) {
+    private SharedFiles review(ClusterConfig cluster, int id, ReplicaFolder folder, Bytes privateKey)
+            throws IOException {
+        if (Files.exists(folder.key()) && Libc.belongsToOtherUser(folder.key())) {
+            throw CliException.usage("cannot provision replica " + id + ", because " + folder.key()
+                    + " belongs to a different user, who could not use the new files. Run this as that user");
+        }
         if (rejoin) {
             return new RejoinReview(risks::confirm, risks::note).run(cluster, id, folder, privateKey);
         }

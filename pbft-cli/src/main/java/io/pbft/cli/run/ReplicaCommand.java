@@ -196,7 +196,7 @@ public final class ReplicaCommand implements Callable<Integer> {
         if (rejoin && Files.exists(folder.key())) {
             new RejoinReview(all -> risks.confirmStart(String.join(" ", all)), LOG::warn)
                     .run(cluster, id, folder, KeyFiles.readPrivate(folder.key()))
-                    .writeTo(folder);
+                    .prepareRejoin(folder);
         }
         StateMachine machine = serviceOptions.load(BuiltInServices.of(cluster));
         Optional<Corruption> corruption =

@@ -2,6 +2,7 @@ package io.pbft.cli.cluster;
 
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
+import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
 import io.pbft.checkpoint.StorageFailure;
 import io.pbft.checkpoint.journal.SegmentJournal;
@@ -17,6 +18,7 @@ import io.pbft.replica.kv.KvStateMachine;
 import io.pbft.replica.server.ReplicaFolder;
 import io.pbft.replica.server.ServerOptions;
 import io.pbft.replica.server.files.DirectoryMarkers;
+import io.pbft.replica.server.files.RejoinMarker;
 import io.pbft.replica.votes.VoteReport;
 import io.pbft.support.Exit;
 import io.pbft.support.cluster.ClientKey;
@@ -106,6 +108,7 @@ class StartGuardsTest {
         DirectoryMarkers.setJournalIncomplete(folder, true);
         assertThat(replica(all.path(), "--id=3", "--rejoin").err()).contains(PASSED);
         DirectoryMarkers.setJournalIncomplete(folder, false);
+        new RejoinMarker(folder).remove();
         assertThat(rejoin(all.path(), "--id=3", "--accept-risks").exit()).isZero();
         assertThat(folder.rejoining()).exists();
     }
@@ -150,6 +153,50 @@ class StartGuardsTest {
         assertThat(DirectoryMarkers.hasNeverStarted(folder)).isFalse();
         assertThat(replicas.start(host.path(), 3, new KvStateMachine()).status().state())
                 .isEqualTo("REJOINING");
+    }
+
+    @Test
+    void packOfARejoinCannotStartANewReplicaLater() {
+        assertThat(rejoin(temp.resolve("host"), "--pack=" + pack).exit()).isZero();
+
+        ReplicaPack.unpackIfAbsent(pack, new ClusterDirectory(temp.resolve("next-disk")));
+        assertThat(ReplicaFolder.of(temp.resolve("next-disk"), 3).neverStartedMarker())
+                .doesNotExist();
+    }
+
+    /** The adopted files hide that a directory of {@code pbft restore} has never run. */
+    @Test
+    void rejoinIsRecordedEvenIfTheStartFails() throws IOException {
+        ReplicaFolder folder = restoreKey("host");
+
+        assertThat(replica(temp.resolve("host"), "--id=3", "--rejoin").err()).contains(PASSED);
+        assertThat(folder.rejoining()).exists();
+    }
+
+    @Test
+    void rootDoesNotLeaveItsFilesInTheDirectoryOfAnotherUser() throws IOException {
+        assumeTrue(System.getProperty("user.name").equals("root"), "only root can change the owner");
+        ReplicaFolder folder = restoreKey("host");
+        Files.setAttribute(folder.key(), "unix:uid", 65_534);
+
+        assertThat(rejoin(temp.resolve("host"), "--id=3").err()).contains("belongs to a different user");
+        assertThat(folder.path().toFile().list()).containsExactly("key.pem");
+    }
+
+    @Test
+    void firstStartCanBeProvisionedAgainAfterAnInterruptedCopyOfTheInitialState() throws IOException {
+        Path host = temp.resolve("host");
+        ReplicaFolder folder = ReplicaFolder.of(host, 3);
+        Files.createDirectories(folder.state());
+        UnassignedKeyStore keys = new UnassignedKeyStore(host);
+        ClusterConfig.ReplicaInfo replica = cluster.replicas().get(3);
+        Files.createDirectories(keys.directory());
+        Files.copy(ReplicaFolder.of(all.path(), 3).key(), keys.file(replica.publicKey()));
+        PublicPack.write(secret, cluster, replica);
+
+        assertThat(provision("host", "--first-start").err()).isEmpty();
+        assertThat(folder.neverStartedMarker()).exists();
+        assertThat(provision("host", "--first-start").err()).contains("already contains data");
     }
 
     @Test

@@ -2,6 +2,7 @@ package io.pbft.replica.server.config;
 
 import io.pbft.replica.server.ReplicaFolder;
 import io.pbft.replica.server.files.DurableFile;
+import io.pbft.replica.server.files.RejoinMarker;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -40,7 +41,9 @@ public record SharedFiles(Map<String, String> base64ByName) {
         return new SharedFiles(contents);
     }
 
-    public void writeTo(ReplicaFolder folder) {
+    /** Records the rejoin before it writes the files, which make a directory look as if its replica had run there. */
+    public void prepareRejoin(ReplicaFolder folder) {
+        new RejoinMarker(folder).set();
         NAMES.stream()
                 .filter(base64ByName::containsKey)
                 .forEach(name -> DurableFile.write(
