@@ -13,7 +13,6 @@ import io.netty.handler.ssl.SslHandler;
 import io.netty.handler.ssl.SslProvider;
 import io.netty.handler.ssl.util.InsecureTrustManagerFactory;
 import io.pbft.crypto.KeyFiles;
-import io.pbft.crypto.io.WholeFiles;
 import java.io.ByteArrayInputStream;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
@@ -28,8 +27,6 @@ import org.jspecify.annotations.Nullable;
 
 /** Internal. Creates the TLS layer of connections. */
 public final class ServerTls {
-    private static final int CERTIFICATE_BYTES_MAX = 1 << 20;
-
     /**
      * gRPC clients offer only HTTP/2. Clients that offer both versions, such as curl, want the gateway, which uses
      * HTTP/1.1, so that version comes first.
@@ -75,7 +72,7 @@ public final class ServerTls {
         return decrypted.isEmpty()
                 ? SslContextBuilder.forServer(certificate.toFile(), key.toFile())
                 : SslContextBuilder.forServer(
-                        new ByteArrayInputStream(WholeFiles.read(certificate, CERTIFICATE_BYTES_MAX)),
+                        new ByteArrayInputStream(Files.readAllBytes(certificate)),
                         new ByteArrayInputStream(decrypted.get().getBytes(StandardCharsets.US_ASCII)));
     }
 
