@@ -57,7 +57,7 @@ public final class HeapEstimate {
         return Optional.of(
                 "Replica " + replica + " may run out of memory under load, because it has " + (heapBytes >> 20)
                         + " MiB of heap and the parameters and clients need about " + ((needed >> 20) + 1)
-                        + " MiB. Restart it with a larger"
-                        + " -Xmx, or lower checkpointInterval, window, sessionWindow, eventBytesMax or resultBytesMax.");
+                        + " MiB. Restart it with a larger -Xmx, or lower checkpointInterval, window, sessionWindow,"
+                        + " eventBytesMax or resultBytesMax.");
     }
 }
