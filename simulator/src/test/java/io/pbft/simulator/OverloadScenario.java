@@ -75,17 +75,18 @@ public final class OverloadScenario {
      * CHECK: TEXT}, or an empty string if the run passed.
      */
     public static String firstViolation(long seed) {
-        OverloadScenario scenario = new OverloadScenario(seed, 24, 60, ReplicaHeap.LARGEST);
+        OverloadScenario scenario = new OverloadScenario(seed, 24, 200, ReplicaHeap.LARGEST);
         scenario.submitBacklogs(130, 8_000);
         long lightMillis = IntStream.range(0, 10)
                 .mapToLong(_ -> scenario.light.write(1, 0).getFirst())
                 .max()
                 .orElseThrow();
         String violation = scenario.recover();
-        if (scenario.firstPrimary().view() > 0) {
-            return "calm: the overload caused " + scenario.firstPrimary().view() + " view changes";
+        if (lightMillis > LIGHT_MILLIS_MAX) {
+            return "latency: the light client waited " + lightMillis + " ms";
         }
-        return lightMillis > LIGHT_MILLIS_MAX ? "latency: the light client waited " + lightMillis + " ms" : violation;
+        long view = scenario.firstPrimary().view();
+        return view > 0 ? "calm: the overload caused " + view + " view changes" : violation;
     }
 
     /** Lets each busy client submit all of its writes at once. */

@@ -54,7 +54,7 @@ class PlantedBugsTest {
         "old-view-change-halts-rejoined, robustness",
         "jar-wait-without-limit, latency",
         "large-results-displace-replies, calls",
-        "full-requests-under-overload, calm",
+        "full-requests-under-overload, latency",
         "sent-operation-evicted, later",
         "deadline-frees-capacity, backpressure",
         "sent-reported-as-not-sent, not-sent",
