@@ -44,7 +44,6 @@ final class ClientHandler {
     private final OutputGate effects;
     private final WriteQueue writes;
     private final Watches watches = new Watches();
-    private final WatchLimit watchLimit;
     private final WatchNotifier notifier = new WatchNotifier(watches, this::sendEvent);
     private final TreeMap<Long, Connection> connections;
     private final TreeMap<Long, LocalSession> sessions = new TreeMap<>();
@@ -90,8 +89,9 @@ final class ClientHandler {
         this.lastWriteId = lastWriteId;
         this.zxid = zxid;
         this.nowMillis = nowMillis;
-        this.watchLimit = new WatchLimit(watches, settings.watchBytesMax(), effects);
-        this.reads = new ReadRequests(mirror, watches, this::sendMissedEvent, settings.client());
+        WatchLimit watchLimit = new WatchLimit(watches, settings.watchBytesMax(), effects);
+        Runnable enforceWatchLimit = () -> watchLimit.enforce(connections.values(), this::close);
+        this.reads = new ReadRequests(mirror, watches, this::sendMissedEvent, enforceWatchLimit, settings.client());
         mirror.sessionsOf(settings.frontEndId()).forEach(this::adoptSession);
     }
 
@@ -253,7 +253,6 @@ final class ClientHandler {
                 first.reply = Replies.headerOnly(first.xid, zxid, first.error);
             } else if (first.isRead) {
                 first.reply = read(connection, first);
-                watchLimit.enforce(connections.values(), this::close);
             } else if (first.opcode == Opcodes.SYNC && first.syncZxid >= 0 && first.syncZxid <= zxid) {
                 first.reply = Replies.begin(first.xid, zxid, Errors.OK)
                         .string(first.syncPath)

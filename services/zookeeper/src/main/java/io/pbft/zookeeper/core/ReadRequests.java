@@ -24,12 +24,14 @@ final class ReadRequests {
     private final TreeMirror mirror;
     private final Watches watches;
     private final Notifier notifier;
+    private final Runnable enforceWatchLimit;
     private final int client;
 
-    ReadRequests(TreeMirror mirror, Watches watches, Notifier notifier, int client) {
+    ReadRequests(TreeMirror mirror, Watches watches, Notifier notifier, Runnable enforceWatchLimit, int client) {
         this.mirror = mirror;
         this.watches = watches;
         this.notifier = notifier;
+        this.enforceWatchLimit = enforceWatchLimit;
         this.client = client;
     }
 
@@ -98,6 +100,14 @@ final class ReadRequests {
         };
     }
 
+    /** Enforces the limit for each watch, because the watches of one request can exceed all of it. */
+    private void watch(Connection connection, String path, int kind) {
+        if (!connection.closing) {
+            watches.add(connection.number, path, kind);
+            enforceWatchLimit.run();
+        }
+    }
+
     private void requirePermission(Connection connection, Node node, int perms) {
         connection.caller(client).require(perms, node.acl());
     }
@@ -112,7 +122,7 @@ final class ReadRequests {
         String path = in.string();
         mirror.find(path).ifPresent(node -> requirePermission(connection, node, Acl.READ));
         if (in.bool()) {
-            watches.add(connection.number, path, Watches.DATA);
+            watch(connection, path, Watches.DATA);
         }
         out.stat(mirror.node(path));
     }
@@ -122,7 +132,7 @@ final class ReadRequests {
         Node node = mirror.node(path);
         requirePermission(connection, node, Acl.READ);
         if (in.remaining() > 0 && in.bool()) {
-            watches.add(connection.number, path, Watches.DATA);
+            watch(connection, path, Watches.DATA);
         }
         out.buffer(mirror.data(path)).stat(node);
     }
@@ -132,7 +142,7 @@ final class ReadRequests {
         Node node = mirror.node(path);
         requirePermission(connection, node, Acl.READ);
         if (in.remaining() > 0 && in.bool()) {
-            watches.add(connection.number, path, Watches.CHILDREN);
+            watch(connection, path, Watches.CHILDREN);
         }
         out.strings(mirror.children(path));
         if (withStat) {
@@ -200,7 +210,7 @@ final class ReadRequests {
         if (mode != 0 && mode != 1) {
             throw new TreeError(Errors.BAD_ARGUMENTS);
         }
-        watches.add(connection.number, path, mode == 0 ? Watches.PERSISTENT : Watches.RECURSIVE);
+        watch(connection, path, mode == 0 ? Watches.PERSISTENT : Watches.RECURSIVE);
         out.i32(Errors.OK);
     }
 
@@ -246,14 +256,14 @@ final class ReadRequests {
                     node.isPresent() ? WatchNotifier.CHILDREN_CHANGED : WatchNotifier.DELETED);
         }
         Collection<String> persistentPaths = persistent ? in.strings() : new TreeSet<>();
-        persistentPaths.forEach(path -> watches.add(connection.number, path, Watches.PERSISTENT));
+        persistentPaths.forEach(path -> watch(connection, path, Watches.PERSISTENT));
         Collection<String> recursive = persistent ? in.strings() : new TreeSet<>();
-        recursive.forEach(path -> watches.add(connection.number, path, Watches.RECURSIVE));
+        recursive.forEach(path -> watch(connection, path, Watches.RECURSIVE));
     }
 
     private void restoreOrFire(Connection connection, String path, int kind, boolean same, int change) {
         if (same) {
-            watches.add(connection.number, path, kind);
+            watch(connection, path, kind);
         } else {
             notifier.send(connection, change, path);
         }

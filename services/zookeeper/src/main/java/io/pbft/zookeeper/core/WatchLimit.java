@@ -28,7 +28,7 @@ final class WatchLimit {
     }
 
     /**
-     * Closes connections until the watches fit. Call it after each request, so that a single address frees enough.
+     * Closes connections until the watches fit. Call it after each new watch, so that a single address frees enough.
      *
      * @param close closes a connection and removes its watches
      */

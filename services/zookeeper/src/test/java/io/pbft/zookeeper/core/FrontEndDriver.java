@@ -7,6 +7,8 @@ import io.pbft.zookeeper.tree.TreeRequest;
 import io.pbft.zookeeper.tree.internal.TreeDriver;
 import java.nio.ByteBuffer;
 import java.util.ArrayDeque;
+import java.util.ArrayList;
+import java.util.List;
 import java.util.Optional;
 import java.util.TreeMap;
 import java.util.TreeSet;
@@ -33,6 +35,8 @@ final class FrontEndDriver implements Effects {
 
     /** The operations that a ledger would record. */
     int orderedOperations;
+
+    final List<String> log = new ArrayList<>();
 
     private final TreeMap<Long, ArrayDeque<JuteReader>> frames = new TreeMap<>();
     private final TreeMap<Long, Long> sessions = new TreeMap<>();
@@ -198,6 +202,6 @@ final class FrontEndDriver implements Effects {
 
     @Override
     public void log(String message) {
-        // No test inspects the log.
+        log.add(message);
     }
 }

@@ -129,6 +129,14 @@ class WatchLimitTest {
     }
 
     @Test
+    void oneRequestCannotExceedTheLimitByMoreThanOneWatch() {
+        driver.deliver(client, restore(driver.request(Opcodes.SET_WATCHES), paths(10 * MANY)));
+
+        assertThat(driver.log.getLast()).containsPattern("occupy 625\\d{3} bytes, .* only 625000");
+        assertWatchCount(0);
+    }
+
+    @Test
     void cacheCanWatchEveryNodeOfAFullTree() {
         List<String> paths = paths(1_900);
         paths.forEach(path -> {
