@@ -119,13 +119,19 @@ final class CallDispatcher {
         int ops = call instanceof Call.Txn txn ? Requests.countOps(txn.request()) : 1;
         admit(
                 CALL_OVERHEAD_BYTES + encoded.size(),
+                admittedBytesMax,
                 callback,
                 admitted -> lane.add(new QueuedCall(encoded, ops, nowMillis, admitted), false));
     }
 
+    /** Admits a transaction. Even small ones leave an eighth of the memory, because a rejected watcher ends its stream. */
+    <T> void admitTransaction(long bytes, Callback<T> callback, Consumer<Callback<T>> request) {
+        admit(bytes, admittedBytesMax / 8 * 7, callback, request);
+    }
+
     /** Starts a request and counts its memory until its callback runs, or rejects it if the memory for calls is full. */
-    <T> void admit(long bytes, Callback<T> callback, Consumer<Callback<T>> request) {
-        if (admittedBytes > (bytes > SMALL_CALL_BYTES_MAX ? admittedBytesMax / 4 * 3 : admittedBytesMax)) {
+    private <T> void admit(long bytes, long limitIfSmall, Callback<T> callback, Consumer<Callback<T>> request) {
+        if (admittedBytes > (bytes > SMALL_CALL_BYTES_MAX ? admittedBytesMax / 4 * 3 : limitIfSmall)) {
             callback.fail(new EtcdException(EtcdError.TOO_MANY_REQUESTS));
         } else {
             admittedBytes += bytes;
@@ -312,7 +318,7 @@ final class CallDispatcher {
             nextCommandMillis = nowMillis + (mode == Mode.ORDERED ? ORDERED_INTERVAL_MILLIS : READ_INTERVAL_MILLIS);
             int weight = WEIGHT_MAX - space;
             weightInFlight += weight;
-            send(mode, Command.encodeBatch(calls), trackInFlight(batch).andThen(() -> weightInFlight -= weight));
+            send(mode, Command.encodeBatch(calls), trackInFlight(batch).after(() -> weightInFlight -= weight));
         }
 
         /** Counts a command as in flight, and returns the callback for its results. */

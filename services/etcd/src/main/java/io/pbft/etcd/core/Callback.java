@@ -44,17 +44,4 @@ public interface Callback<T> {
     default <S> Callback<S> forStep(Consumer<S> step) {
         return of(step, this::fail);
     }
-
-    /** Returns a callback that also runs an action after either outcome. */
-    default Callback<T> andThen(Runnable action) {
-        return of(
-                value -> {
-                    succeed(value);
-                    action.run();
-                },
-                error -> {
-                    fail(error);
-                    action.run();
-                });
-    }
 }

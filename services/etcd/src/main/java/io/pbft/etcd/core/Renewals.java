@@ -58,7 +58,7 @@ final class Renewals {
             }
             waitingCount--;
             dispatchedCount++;
-            dispatcher.renewLease(next.lease(), next.callback().andThen(() -> {
+            dispatcher.renewLease(next.lease(), next.callback().after(() -> {
                 dispatchedCount--;
                 dispatch();
             }));

@@ -64,7 +64,8 @@ final class Transaction {
             callback.fail(e);
             return;
         }
-        context.dispatcher().admit(bytes, callback, admitted -> new Transaction(context, call, admitted, 1).submit());
+        context.dispatcher()
+                .admitTransaction(bytes, callback, admitted -> new Transaction(context, call, admitted, 1).submit());
     }
 
     private void submit() {

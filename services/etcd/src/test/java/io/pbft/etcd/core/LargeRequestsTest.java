@@ -22,6 +22,7 @@ import io.pbft.etcd.api.Lease.LeaseRevokeRequest;
 import io.pbft.etcd.api.Lease.LeaseRevokeResponse;
 import io.pbft.etcd.api.Lease.LeaseTimeToLiveRequest;
 import io.pbft.etcd.api.Lease.LeaseTimeToLiveResponse;
+import io.pbft.etcd.api.Watch.WatchCreateRequest;
 import io.pbft.etcd.codec.KeyRange;
 import io.pbft.etcd.store.EtcdMachine;
 import io.pbft.etcd.wire.GatewayJson;
@@ -202,6 +203,24 @@ class LargeRequestsTest {
             assertThat(outcomes.subList(0, 4)).allMatch(outcome -> outcome.get(0) instanceof PutResponse);
             assertThat(outcomes.subList(4, 20)).containsOnly(List.of(EtcdError.TOO_MANY_REQUESTS));
         }
+    }
+
+    @Test
+    void smallPutsLeaveMemoryForWatchesAndLeases() {
+        cluster = new LocalCluster(
+                new EtcdMachine(), new FrontEnd.Settings(0, 0, 1, 1, 0, 0, 1 << 20, 1, 1, 1 << 20, 1 << 20));
+        List<Object> last = List.of();
+        for (int i = 0; i < 2_000; i++) {
+            last = cluster.<PutResponse>start(done -> cluster.core.put(PutRequest.of(FIRST, END, 0), done));
+        }
+        assertThat(last).containsExactly(EtcdError.TOO_MANY_REQUESTS);
+
+        List<Object> grant = cluster.<LeaseGrantResponse>start(
+                done -> cluster.core.leases().grant(new LeaseGrantRequest(600, 7), done));
+        LocalCluster.Client watcher = cluster.watch();
+        watcher.send(WatchCreateRequest.of(utf8("other"), Bytes.EMPTY, 0));
+        assertThat(watcher.errors).isEmpty();
+        assertThat(grant).singleElement().isInstanceOf(LeaseGrantResponse.class);
     }
 
     @Test
