@@ -36,7 +36,9 @@ final class EventStream implements Follower<Emitted> {
     private static final int EVENT_OVERHEAD_BYTES = 100;
 
     /** All streams can receive an event at once, and the budget counts their texts only when they are written. */
-    private static final Semaphore FORMATTERS = new Semaphore(2, true);
+    private static final int FORMATTING_BYTES_MAX = 512 << 10;
+
+    private static final Semaphore FORMATTING_BYTES = new Semaphore(FORMATTING_BYTES_MAX, true);
 
     private final Exchange exchange;
     private final Payloads.Style style;
@@ -113,20 +115,20 @@ final class EventStream implements Follower<Emitted> {
                     + event.key().size()
                     + event.body().size();
             if (bytes >= WRITE_BYTES || end == events.size()) {
-                write(events.subList(start, end)).join();
+                write(events.subList(start, end), (int) Math.min(bytes, FORMATTING_BYTES_MAX))
+                        .join();
                 start = end;
                 bytes = 0;
             }
         }
     }
 
-    private CompletableFuture<Void> write(List<Emitted> events) {
-        FORMATTERS.acquireUninterruptibly();
+    private CompletableFuture<Void> write(List<Emitted> events, int bytes) {
+        FORMATTING_BYTES.acquireUninterruptibly(bytes);
         try {
             return exchange.finished.isDone() ? exchange.finished : exchange.sendEvents(format(events), false);
         } finally {
-            exchange.awaitEventLoop();
-            FORMATTERS.release();
+            exchange.afterRequestedWrites(() -> FORMATTING_BYTES.release(bytes));
         }
     }
 

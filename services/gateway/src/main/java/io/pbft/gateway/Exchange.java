@@ -269,9 +269,9 @@ final class Exchange {
         });
     }
 
-    /** Waits until the writes that this thread has requested are done or count against the budget. */
-    void awaitEventLoop() {
-        onEventLoop(reached -> reached.complete(null)).join();
+    /** Runs an action once the writes that this thread has requested are done or count against the budget. */
+    void afterRequestedWrites(Runnable action) {
+        onEventLoop(reached -> reached.complete(null)).thenRun(action);
     }
 
     private static ByteBuf encode(String text) {
