@@ -19,11 +19,11 @@ import io.pbft.replica.server.admin.AdminEndpoint;
 import io.pbft.replica.server.admin.BearerToken;
 import io.pbft.replica.server.admin.RequestThreads;
 import io.pbft.transport.HeapShares;
+import java.io.FilterOutputStream;
 import java.io.IOException;
 import java.io.InputStream;
 import java.io.OutputStream;
 import java.net.InetSocketAddress;
-import java.nio.channels.Channels;
 import java.nio.charset.StandardCharsets;
 import java.time.Duration;
 import java.util.List;
@@ -68,6 +68,7 @@ public final class ObserverEndpoint implements AutoCloseable {
     private static final int CONCURRENT_REQUESTS_MAX = Math.clamp(SHARES.connectionBytes() / REQUEST_BYTES, 96, 256);
 
     private static final int DISK_THREADS = 4;
+    private static final int WRITE_BYTES = 8 << 10;
 
     /** The amount of data that any request may hold while it waits for its client. */
     public static final int CHUNK_BYTES = 128 << 10;
@@ -307,9 +308,19 @@ public final class ObserverEndpoint implements AutoCloseable {
         }
     }
 
-    /** Splits large writes, because the JDK's server keeps a buffer of twice the largest write for each connection. */
+    /**
+     * Splits large writes, because the JDK's server keeps a buffer of twice the largest write for each connection. A
+     * channel would split them too, but the thread that aborts a request would then close the stream, which can block.
+     */
     private static OutputStream body(HttpExchange exchange) {
-        return Channels.newOutputStream(Channels.newChannel(exchange.getResponseBody()));
+        return new FilterOutputStream(exchange.getResponseBody()) {
+            @Override
+            public void write(byte[] bytes, int offset, int length) throws IOException {
+                for (int done = 0; done < length; done += WRITE_BYTES) {
+                    out.write(bytes, offset + done, Math.min(WRITE_BYTES, length - done));
+                }
+            }
+        };
     }
 
     private static void sendJson(HttpExchange exchange, ObjectNode document) throws IOException {
