@@ -43,6 +43,9 @@ public final class BuggyEcho implements ServiceProvider, StateMachine {
         if (operation.payload().toUtf8().equals("exhaust")) {
             throw new OutOfMemoryError("simulated");
         }
+        if (operation.payload().toUtf8().equals("allocate") && !Boolean.getBoolean(RELEASED)) {
+            return Bytes.utf8("x".repeat(1 << 30));
+        }
         if (operation.payload().toUtf8().equals("released")) {
             return Bytes.utf8(String.valueOf(Boolean.getBoolean(RELEASED)));
         }

@@ -33,7 +33,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
 
-/** A pinned jar loops on all replicas. Replica 3 is a process with a single thread, and its peers have core threads. */
+/** A call of a pinned jar does not return. Replica 3 is a process, and its peers are embedded and have core threads. */
 @Timeout(PbftProcess.TIMEOUT_SECONDS)
 class StuckServiceIT {
     private static final String CALL = "the service echo has been running the operation of client 0";
@@ -60,14 +60,7 @@ class StuckServiceIT {
 
     @Test
     void stuckReplicasReportTheCallAndStopWithoutDamage() throws Exception {
-        dir = temp.resolve("cluster");
-        jar = TestJars.buggy(temp);
-        ClusterConfig cluster = NewCluster.local(4).in(dir);
-        for (int id = 0; id < 3; id++) {
-            StateMachine machine = ServiceFiles.of(List.of(jar)).forReplay(BuiltInServices.of(cluster));
-            ServerOptions options = ServerOptions.DEFAULT.withVerifierThreads(2);
-            embedded.add(ReplicaServer.fromDirectory(dir, id, machine, options));
-        }
+        ClusterConfig cluster = startPeers();
         PbftProcess first = startProcess();
         first.awaitErr(line -> line.contains("serves on"));
         ClusterFixture.run("service", "activate", "--accept-risks", "--dir", dir, jar);
@@ -126,6 +119,36 @@ class StuckServiceIT {
         assertThat(CommandRun.of("doctor", "--dir", dir).out())
                 .contains("BLOCKED  Replica 3 is stuck in a service. [SERVICE_STUCK]", CALL, "BuggyEcho.query")
                 .doesNotContain("PROBES_TIMED_OUT", "UNREACHABLE", "secret");
+    }
+
+    /** The process begins to exit when the error is passed to the logger, before the line has been written. */
+    @Test
+    void replicaThatRunsOutOfMemoryNamesTheCallAndExits() throws Exception {
+        System.setProperty(BuggyEcho.RELEASED, "true");
+        startPeers();
+        PbftProcess replica = PbftProcess.startAfter(
+                "export JAVA_TOOL_OPTIONS=-Xmx192m", "replica", "--dir", dir, "--id", 3, "--service", jar);
+        processes.add(replica);
+        replica.awaitErr(line -> line.contains("serves on"));
+        ClusterFixture.run("service", "activate", "--accept-risks", "--dir", dir, jar);
+
+        ClusterFixture.run("call", "--dir", dir, "--service", "echo", "--encoding", "text", "allocate");
+
+        PbftProcess.Result exited = replica.result();
+        assertThat(exited.err()).contains("OutOfMemoryError", "the service echo was running the operation of client 0");
+        assertThat(exited.exit()).isOne();
+    }
+
+    private ClusterConfig startPeers() throws IOException {
+        dir = temp.resolve("cluster");
+        jar = TestJars.buggy(temp);
+        ClusterConfig cluster = NewCluster.local(4).in(dir);
+        for (int id = 0; id < 3; id++) {
+            StateMachine machine = ServiceFiles.of(List.of(jar)).forReplay(BuiltInServices.of(cluster));
+            ServerOptions options = ServerOptions.DEFAULT.withVerifierThreads(2);
+            embedded.add(ReplicaServer.fromDirectory(dir, id, machine, options));
+        }
+        return cluster;
     }
 
     private PbftProcess startProcess() throws IOException {
