@@ -6,6 +6,7 @@ import io.pbft.protocol.ClusterConfig;
 import io.pbft.replica.server.ReplicaFolder;
 import io.pbft.replica.server.config.SharedFiles;
 import io.pbft.replica.server.status.StartGuard;
+import java.nio.file.Files;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.function.Consumer;
@@ -29,6 +30,12 @@ record RejoinReview(Consumer<List<String>> confirm, Consumer<String> note) {
         SharedFiles files = new StartGuard(cluster, id, privateKey).checkRejoin(risks::add, note);
         if (!risks.isEmpty()) {
             confirm.accept(risks);
+        }
+        if (files.equals(SharedFiles.NONE) && Files.notExists(folder.terms())) {
+            note.accept("No files were fetched, because fewer than "
+                    + cluster.quorum().weak() + " peers offered the"
+                    + " same ones. If the replica reports that its peers are configured differently, see \"Recover"
+                    + " from a lost disk or journal\" in the manual.");
         }
         return files;
     }

@@ -89,7 +89,7 @@ class StartGuardsTest {
 
         replicas.stopAll();
         assertRefusedWhenEmbedded("copy", "lacks votes that its peers have");
-        assertThat(rejoin(temp.resolve("restored"), "--id=3").err()).isEmpty();
+        assertThat(rejoin(temp.resolve("restored"), "--id=3").exit()).isZero();
     }
 
     @Test
@@ -123,7 +123,9 @@ class StartGuardsTest {
         Files.copy(all.configFile(), lie, StandardCopyOption.REPLACE_EXISTING);
 
         replicas.stop(2);
-        assertThat(rejoin(temp.resolve("host"), "--id=3").exit()).isZero();
+        var withoutAgreement = rejoin(temp.resolve("host"), "--id=3");
+        assertThat(withoutAgreement.exit()).isZero();
+        assertThat(withoutAgreement.err()).contains("No files were fetched, because fewer than 2 peers");
         assertThat(lost.firstCluster()).doesNotExist();
 
         start(ServerOptions.DEFAULT, 2);
@@ -149,7 +151,7 @@ class StartGuardsTest {
         assertThat(folder.rejoining()).doesNotExist();
 
         Files.move(ownKey, folder.key(), StandardCopyOption.REPLACE_EXISTING);
-        assertThat(rejoin(host.path(), "--pack=" + file).err()).isEmpty();
+        assertThat(rejoin(host.path(), "--pack=" + file).exit()).isZero();
         assertThat(DirectoryMarkers.hasNeverStarted(folder)).isFalse();
         assertThat(replicas.start(host.path(), 3, new KvStateMachine()).status().state())
                 .isEqualTo("REJOINING");
@@ -184,10 +186,10 @@ class StartGuardsTest {
     }
 
     @Test
-    void firstStartCanBeProvisionedAgainAfterAnInterruptedCopyOfTheInitialState() throws IOException {
+    void firstStartCanBeProvisionedAgainAfterAnInterruptedUnpacking() throws IOException {
         Path host = temp.resolve("host");
         ReplicaFolder folder = ReplicaFolder.of(host, 3);
-        Files.createDirectories(folder.state());
+        Files.createDirectories(folder.path());
         UnassignedKeyStore keys = new UnassignedKeyStore(host);
         ClusterConfig.ReplicaInfo replica = cluster.replicas().get(3);
         Files.createDirectories(keys.directory());
