@@ -36,7 +36,7 @@ final class RequestSizer {
         long base = BASE_BYTES * timeoutTicks() / Math.max(timeoutTicks(), latencyTicks);
         long bytes = base + (long) completedBytes / config.get().requestsInFlightMax();
         return new Size(
-                (int) Math.min(Limits.REQUEST_OPERATIONS_MAX, bytes / OPERATION_BYTES_MIN),
+                Math.clamp(bytes / OPERATION_BYTES_MIN, 1, Limits.REQUEST_OPERATIONS_MAX),
                 Math.min(Limits.REQUEST_BYTES_MAX, bytes));
     }
 

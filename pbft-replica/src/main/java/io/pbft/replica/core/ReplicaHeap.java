@@ -16,7 +16,7 @@ public record ReplicaHeap(long heapBytes) {
     /** The sum of the parts of all shares. */
     private static final int PARTS = 32;
 
-    /** Even in a tiny heap, each share must fit its largest item, and the request queue one client's whole quota. */
+    /** Even in a tiny heap, each share must fit a client's largest message, and the request queue its whole quota. */
     private static final long PART_BYTES_MIN = 2L << 20;
 
     /** Returns the limit for the requests that wait for their execution, including spread requests. */
