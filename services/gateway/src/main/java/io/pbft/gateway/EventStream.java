@@ -25,10 +25,13 @@ import java.util.function.BooleanSupplier;
 
 /**
  * Writes one subscription as server-sent events. The client's callbacks wait for each write, so the events for a slow
- * reader stay at the replicas.
+ * reader stay at the replicas. If a write stalls, the stream closes its subscription, whose events occupy the memory that all
+ * streams share. It subscribes again when the write ends.
  */
 final class EventStream implements Follower<Emitted> {
     private static final long HEARTBEAT_NANOS = TimeUnit.SECONDS.toNanos(5);
+
+    private static final long STALL_MILLIS = 1_000;
 
     /** A write ends with the event that reaches this size, so that a stalled stream holds little of a large batch. */
     private static final int WRITE_BYTES = 32 << 10;
@@ -43,21 +46,31 @@ final class EventStream implements Follower<Emitted> {
     private final Exchange exchange;
     private final Payloads.Style style;
     private final BooleanSupplier serviceIsMissing;
-    private final CompletableFuture<Following> subscription = new CompletableFuture<>();
+    private final ServiceClient<Bytes, Bytes> client;
+    private final Bytes prefix;
+    private volatile CompletableFuture<Following> subscription = new CompletableFuture<>();
     private volatile boolean accepted;
     private volatile boolean syncing;
     private volatile long lastHeartbeatNanos = System.nanoTime() - HEARTBEAT_NANOS;
 
     /** @param serviceIsMissing waits for the cluster, and is called only if the stream would start without an event */
-    EventStream(Exchange exchange, Payloads.Style style, BooleanSupplier serviceIsMissing) {
+    EventStream(
+            Exchange exchange,
+            Payloads.Style style,
+            BooleanSupplier serviceIsMissing,
+            PbftClient client,
+            String service,
+            Bytes prefix) {
+        Service<Bytes, Bytes> raw = Service.of(Format.bytes(), Format.bytes());
+        this.client = new ServiceClient<>(client, service.isEmpty() ? raw : raw.named(service));
+        this.prefix = prefix;
         this.exchange = exchange;
         this.style = style;
         this.serviceIsMissing = serviceIsMissing;
     }
 
-    Following subscribe(PbftClient client, String service, Bytes prefix, Place after) {
-        Service<Bytes, Bytes> raw = Service.of(Format.bytes(), Format.bytes());
-        return new ServiceClient<>(client, service.isEmpty() ? raw : raw.named(service)).follow(prefix, after, this);
+    Following subscribe(Place after) {
+        return client.follow(prefix, after, this);
     }
 
     /**
@@ -74,7 +87,7 @@ final class EventStream implements Follower<Emitted> {
         var unused = exchange.finished.thenRun(() -> {
             refusal.cancel(false);
             comments.cancel(false);
-            following.close();
+            var closed = subscription.thenAccept(Following::close);
         });
     }
 
@@ -115,11 +128,36 @@ final class EventStream implements Follower<Emitted> {
                     + event.key().size()
                     + event.body().size();
             if (bytes >= WRITE_BYTES || end == events.size()) {
-                write(events.subList(start, end), (int) Math.min(bytes, FORMATTING_BYTES_MAX))
-                        .join();
+                int permits = (int) Math.min(bytes, FORMATTING_BYTES_MAX);
+                if (!awaitOrSuspend(write(events.subList(start, end), permits), event.place())) {
+                    return;
+                }
                 start = end;
                 bytes = 0;
             }
+        }
+    }
+
+    /** Returns false if the write stalls. The subscription has then ended, and a new one will continue after {@code last}. */
+    private boolean awaitOrSuspend(CompletableFuture<Void> written, Place last) {
+        if (written.thenApply(_ -> true)
+                .completeOnTimeout(false, STALL_MILLIS, TimeUnit.MILLISECONDS)
+                .join()) {
+            return true;
+        }
+        accepted = true;
+        subscription.join().close();
+        subscription = new CompletableFuture<>();
+        var unused = written.thenRun(() -> resume(last));
+        return false;
+    }
+
+    private void resume(Place after) {
+        Following following = subscribe(after);
+        subscription.complete(following);
+        // The exchange may have finished while the previous subscription was the current one.
+        if (exchange.finished.isDone()) {
+            following.close();
         }
     }
 
@@ -170,8 +208,7 @@ final class EventStream implements Follower<Emitted> {
             exchange.refuse(new RequestException(404, ServiceProbe.MISSING));
         } else if (System.nanoTime() - lastHeartbeatNanos >= HEARTBEAT_NANOS) {
             lastHeartbeatNanos = System.nanoTime();
-            exchange.sendEvents("id: " + place + "\nevent: position\ndata:\n\n", false)
-                    .join();
+            awaitOrSuspend(exchange.sendEvents("id: " + place + "\nevent: position\ndata:\n\n", false), place);
         }
     }
 

@@ -23,6 +23,7 @@ import java.util.concurrent.Executor;
 import java.util.concurrent.Future;
 import java.util.concurrent.ThreadPoolExecutor;
 import java.util.concurrent.TimeUnit;
+import java.util.function.BooleanSupplier;
 import java.util.function.Consumer;
 import java.util.function.Supplier;
 import java.util.regex.Matcher;
@@ -276,9 +277,10 @@ public final class Routes {
                     503, "the gateway already serves its limit of " + STREAMS_MAX + " event streams");
         }
         streams.add(exchange);
-        EventStream stream =
-                new EventStream(exchange, style(parameters), () -> !reconnects && isMissing(exchange, service));
-        stream.serve(parse(400, () -> stream.subscribe(operations.client(), service, prefix, after)), timeout);
+        BooleanSupplier missing = () -> !reconnects && isMissing(exchange, service);
+        EventStream stream = parse(
+                400, () -> new EventStream(exchange, style(parameters), missing, operations.client(), service, prefix));
+        stream.serve(parse(400, () -> stream.subscribe(after)), timeout);
     }
 
     /** Waits only while the stream has its slot, so that closed streams cannot occupy all callback threads. */

@@ -3,8 +3,11 @@ package io.pbft.gateway;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.fasterxml.jackson.databind.JsonNode;
+import io.pbft.client.ClientConfig;
+import io.pbft.crypto.Bytes;
 import io.pbft.gateway.testing.Caller;
 import io.pbft.protocol.Place;
+import io.pbft.testing.TestCluster;
 import java.io.BufferedReader;
 import java.io.IOException;
 import java.io.InputStreamReader;
@@ -130,6 +133,52 @@ class EventStreamTest extends GatewayFixture {
             String resumeAfter = json(end.next()).get("resumeAfter").asText();
             assertThat(Place.parse(resumeAfter)).isGreaterThan(Place.START);
         }
+    }
+
+    /** The stalled streams stop at different events, which together exceed the client's budget of 1 MiB. */
+    @Test
+    void stalledStreamsBlockNoOtherStreamAndContinueWithoutAGap() throws IOException {
+        List<Socket> stalled = new ArrayList<>();
+        try (TestCluster retaining = TestCluster.of(SERVICES::create).start()) {
+            start(retaining.clientConfig(0).withReceiveBytesMax(ClientConfig.RECEIVE_BYTES_MIN), PATIENT);
+            List<String> ids = new ArrayList<>();
+            for (int i = 0; i < 24; i++) {
+                // JSON needs six bytes for each zero.
+                Bytes operation = Payloads.prefix("echo").concat(Bytes.wrap(new byte[200_000]));
+                ids.add("id: " + retaining.client(0).call(operation).seq() + ".0");
+            }
+            for (int i = 0; i < 12; i += 2) {
+                String after = ids.get(i).substring("id: ".length());
+                stalled.add(open("GET /v1/services/echo/events?after=" + after, LOCAL_CALLER));
+                assertThat(status(stalled.getLast())).isEqualTo("200");
+            }
+
+            try (Socket healthy = open("GET /v1/services/echo/events?after=0", LOCAL_CALLER)) {
+                assertThat(eventIds(healthy, ids.size())).isEqualTo(ids);
+                assertThat(get("/metrics", LOCAL_CALLER)).containsPattern("streams 7\\b");
+            }
+            assertThat(eventIds(stalled.getFirst(), ids.size() - 1)).isEqualTo(ids.subList(1, ids.size()));
+        } finally {
+            for (Socket reader : stalled) {
+                reader.close();
+            }
+        }
+    }
+
+    /** Skips the IDs that only advance the position. */
+    private static List<String> eventIds(Socket reader, int count) throws IOException {
+        Iterator<String> lines = new BufferedReader(
+                        new InputStreamReader(reader.getInputStream(), StandardCharsets.UTF_8))
+                .lines()
+                .iterator();
+        List<String> ids = new ArrayList<>();
+        while (ids.size() < count) {
+            String line = lines.next();
+            if (line.startsWith("id: ") && lines.next().startsWith("data: ")) {
+                ids.add(line);
+            }
+        }
+        return ids;
     }
 
     @Test
