@@ -87,7 +87,7 @@ final class EventStream implements Follower<Emitted> {
         var unused = exchange.finished.thenRun(() -> {
             refusal.cancel(false);
             comments.cancel(false);
-            var closed = subscription.thenAccept(Following::close);
+            var _ = subscription.thenAccept(Following::close);
         });
     }
 
