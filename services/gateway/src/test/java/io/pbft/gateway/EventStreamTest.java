@@ -19,7 +19,9 @@ import java.util.ArrayList;
 import java.util.Iterator;
 import java.util.List;
 import java.util.stream.Stream;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.Timeout;
 
 /** Checks the streams of events. */
 class EventStreamTest extends GatewayFixture {
@@ -137,6 +139,8 @@ class EventStreamTest extends GatewayFixture {
 
     /** The stalled streams stop at different events, which together exceed the client's budget of 1 MiB. */
     @Test
+    @Tag("long")
+    @Timeout(value = 600, threadMode = Timeout.ThreadMode.SEPARATE_THREAD)
     void stalledStreamsBlockNoOtherStreamAndContinueWithoutAGap() throws IOException {
         List<Socket> stalled = new ArrayList<>();
         try (TestCluster retaining = TestCluster.of(SERVICES::create).start()) {
