@@ -35,7 +35,7 @@ class BackupIT {
     }
 
     @Test
-    @Tag("slow")
+    @Tag("long")
     void restoredClusterHasTheStateOfTheOriginal() throws Exception {
         Path dir = temp.resolve("former");
         ClusterFixture.create(dir, 1);

@@ -156,7 +156,7 @@ class ClusterIT {
 
     @Test
     @Order(1) // It asserts that the shared cluster has never changed its view.
-    @Tag("slow")
+    @Tag("long")
     void clientsCanBeAddedAndRevokedOnline() throws Exception {
         ok("put", "k", "before");
         assertThat(ok("client add", "--name", "shop").strip()).isEqualTo("2");

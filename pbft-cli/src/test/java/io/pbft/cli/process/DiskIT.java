@@ -174,7 +174,7 @@ class DiskIT {
     }
 
     @Test
-    @Tag("slow")
+    @Tag("long")
     void laggingOrCorruptReplicaFetchesTheState() throws Exception {
         // Start only three replicas, so that every commit requires the vote of replica 3.
         cluster.start(0, 1, 3);
