@@ -72,7 +72,7 @@ class ByzantineReplicaIT {
     }
 
     @Test
-    @Tag("slow")
+    @Tag("long")
     void spreadRequestsSavePrimaryBandwidthDespiteAFaultyBackup() throws Exception {
         startCluster(2, "false-outlines");
         JsonNode report = json(PbftProcess.run(
