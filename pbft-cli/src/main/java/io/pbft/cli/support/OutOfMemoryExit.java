@@ -26,7 +26,7 @@ public final class OutOfMemoryExit extends TurboFilter {
 
     private static volatile @Nullable Throwable firstError;
 
-    /** Starts in advance, because a full heap may have no room for it. */
+    /** Starts in advance, because creating a thread can fail once the heap is full. */
     private final Thread stopper = DaemonThreads.create("out-of-memory", OutOfMemoryExit::awaitErrorAndExit);
 
     private OutOfMemoryExit() {}
