@@ -12,7 +12,7 @@ public enum Release {
     V0_8(6),
     V0_9(6),
     V0_10(7),
-    V0_11(7);
+    V0_11(8);
 
     /** The release of this build. */
     public static final Release CURRENT = values()[values().length - 1];

@@ -40,6 +40,9 @@ public final class NewApi {
     /** The API that release 0.9.0 lacks. */
     public static final NewApi LEVEL_7 = new NewApi(7, "new-api-7.txt");
 
+    /** The API that release 0.10.0 lacks. */
+    public static final NewApi LEVEL_8 = new NewApi(8, "new-api-8.txt");
+
     /** A jar can catch the error and store its message, so the text must not change. */
     private static final String ADVICE = "this API needs a jar that was activated at feature level ";
 
@@ -59,7 +62,7 @@ public final class NewApi {
     }
 
     public static List<NewApi> hiddenAt(int level) {
-        return Stream.of(LEVEL_4, LEVEL_5, LEVEL_6, LEVEL_7)
+        return Stream.of(LEVEL_4, LEVEL_5, LEVEL_6, LEVEL_7, LEVEL_8)
                 .filter(api -> api.level > level)
                 .toList();
     }
@@ -186,5 +189,13 @@ public final class NewApi {
 
     public static void missingField7() {
         throw new NoSuchFieldError(ADVICE + 7);
+    }
+
+    public static void missingMethod8() {
+        throw new NoSuchMethodError(ADVICE + 8);
+    }
+
+    public static void missingField8() {
+        throw new NoSuchFieldError(ADVICE + 8);
     }
 }

@@ -36,7 +36,7 @@ final class ConsortiumUpgrade {
     private static final List<Integer> UPGRADE_ORDER = List.of(1, 0, 2, 3);
 
     /** The newest level of the current build. */
-    static final int FEATURE_LEVEL = 7;
+    static final int FEATURE_LEVEL = 8;
 
     private static final long WAIT_SECONDS_MAX = 120;
 
