@@ -30,6 +30,9 @@ final class FeatureGenerator {
     /** Identifies the stream of the feature level. The seeds of the rarest planted bugs keep their recorded level. */
     private static final long LEVEL_STREAM = 30_826_452;
 
+    /** Each higher level has a stream of its own. */
+    private static final int LAST_LEVEL_OF_STREAM = 6;
+
     /** Identifies the stream of confirmations. It leaves the recorded seeds of the rarest planted bugs unchanged. */
     private static final long CONFIRMATION_STREAM = 6_126_535;
 
@@ -57,10 +60,14 @@ final class FeatureGenerator {
         return drawn.featureLevel() > JarRules.FIRST_LEVEL ? generator.addConfirmation(drawn.toBuilder()) : drawn;
     }
 
-    /** Gives the newest level an equal share of the seeds. The other seeds keep the level that they had without it. */
+    /** Each later level takes an equal share of the seeds, so a new level leaves the other seeds unchanged. */
     private int chooseLevel(int lowest) {
-        int newest = FeatureLevel.NEWEST;
-        return choose(LEVEL_STREAM + 1, lowest, newest) == newest ? newest : choose(LEVEL_STREAM, lowest, newest - 1);
+        for (int level = FeatureLevel.NEWEST; level > LAST_LEVEL_OF_STREAM; level--) {
+            if (choose(LEVEL_STREAM + level - LAST_LEVEL_OF_STREAM, lowest, level) == level) {
+                return level;
+            }
+        }
+        return choose(LEVEL_STREAM, lowest, LAST_LEVEL_OF_STREAM);
     }
 
     /** Confirms outcomes in two seeds of three. In one of the two, the Byzantine replicas also falsify their OUTCOMEs. */

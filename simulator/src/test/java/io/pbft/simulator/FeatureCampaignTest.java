@@ -134,7 +134,7 @@ class FeatureCampaignTest {
     }
 
     private static List<Integer> levelsOf(LongFunction<SimOptions> campaign) {
-        return seeds().limit(30)
+        return seeds().limit(10L * FeatureLevel.SUPPORTED.size())
                 .mapToObj(seed -> campaign.apply(seed).featureLevel())
                 .distinct()
                 .sorted()
