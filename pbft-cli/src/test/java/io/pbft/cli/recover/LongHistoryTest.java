@@ -3,6 +3,8 @@ package io.pbft.cli.recover;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import com.fasterxml.jackson.databind.JsonNode;
+import io.pbft.cli.TestToken;
 import io.pbft.cli.backup.BackupHeaders;
 import io.pbft.cli.backup.BackupTrust;
 import io.pbft.cli.cluster.ReceiptProofFile;
@@ -14,6 +16,9 @@ import io.pbft.crypto.Digest;
 import io.pbft.crypto.Ed25519;
 import io.pbft.crypto.PublicKey;
 import io.pbft.crypto.Signer;
+import io.pbft.gateway.Access;
+import io.pbft.gateway.Gateway;
+import io.pbft.gateway.testing.Caller;
 import io.pbft.protocol.Administrators;
 import io.pbft.protocol.ClusterConfig;
 import io.pbft.protocol.ClusterConfig.ReplicaInfo;
@@ -27,6 +32,7 @@ import io.pbft.protocol.membership.RecoveryPolicy;
 import io.pbft.protocol.message.Checkpoint;
 import io.pbft.protocol.message.CheckpointCertificate;
 import io.pbft.protocol.message.Signed;
+import io.pbft.protocol.proof.EraHistory;
 import io.pbft.protocol.proof.EraProofChain;
 import io.pbft.replica.server.disk.BackupFile;
 import io.pbft.replica.server.files.ProofFiles;
@@ -34,6 +40,7 @@ import io.pbft.replica.server.net.FreePorts;
 import io.pbft.support.cluster.ClientKey;
 import io.pbft.support.cluster.EraHistoryQuery;
 import io.pbft.support.cluster.KnownEras;
+import io.pbft.support.text.Json;
 import io.pbft.transport.FrameHandler;
 import io.pbft.transport.InboundConnection;
 import io.pbft.transport.Lane;
@@ -48,6 +55,8 @@ import java.io.IOException;
 import java.io.PrintWriter;
 import java.io.StringWriter;
 import java.net.InetSocketAddress;
+import java.net.URI;
+import java.net.http.HttpResponse;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -55,6 +64,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.concurrent.atomic.AtomicInteger;
 import java.util.stream.IntStream;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeAll;
@@ -77,6 +87,7 @@ class LongHistoryTest {
     Path directory;
 
     private final List<Transport> servers = new ArrayList<>();
+    private final AtomicInteger servedResponses = new AtomicInteger();
 
     private static Bytes key(String name) {
         return Digest.of(Bytes.utf8(name)).toBytes();
@@ -154,7 +165,10 @@ class LongHistoryTest {
             public void onFrame(InboundConnection from, Bytes frame) {
                 EraProofChain.decodeRequest(frame)
                         .flatMap(known -> EraProofChain.encodeResponse(known, links, List.of()))
-                        .ifPresent(answer -> from.respond(Lane.BULK, answer));
+                        .ifPresent(answer -> {
+                            servedResponses.incrementAndGet();
+                            from.respond(Lane.BULK, answer);
+                        });
             }
         });
         servers.add(server);
@@ -264,6 +278,67 @@ class LongHistoryTest {
 
         assertThat(ReceiptProofFile.pathFor(receipt)).doesNotExist();
         assertThat(err.toString()).contains("no replica supplied the changes since era 1");
+    }
+
+    /** Starts a gateway that has the last configuration, and the genesis next to it. */
+    private Gateway startGateway(Duration timeout) throws IOException {
+        first.write(directory.resolve(KnownEras.fileName(0)));
+        return new Gateway(
+                ClientConfig.of(last, 0, key("client")).withDeadline(timeout),
+                new Access(new InetSocketAddress("127.0.0.1", 0), Optional.empty(), TestToken.TOKEN, List.of()),
+                new Gateway.Settings(
+                        directory.resolve("cluster.json"), directory, Duration.ofDays(1), Optional.empty(), TIMEOUT));
+    }
+
+    private static HttpResponse<String> getPage(Gateway gateway, long fromEra) {
+        URI uri = URI.create("http://127.0.0.1:" + gateway.port() + "/v1/eras?fromEra=" + fromEra);
+        return Caller.send(Caller.request(gateway.port(), "").uri(uri), HttpResponse.BodyHandlers.ofString())
+                .join();
+    }
+
+    /** Returns the links of a page, whose range must match them. */
+    private static List<Link> readPage(Gateway gateway, long fromEra) throws IOException {
+        HttpResponse<String> response = getPage(gateway, fromEra);
+        assertThat(response.statusCode()).as(response.body()).isEqualTo(200);
+        JsonNode page = Json.parse(response.body());
+        DataInputStream in =
+                new DataInputStream(new ByteArrayInputStream(page.get("eras").binaryValue()));
+        List<Link> links = new ArrayList<>();
+        for (var part = EraHistory.read(in); part.isPresent(); part = EraHistory.read(in)) {
+            links.addAll(part.get().proofs());
+        }
+        assertThat(page.get("fromEra").asLong()).isEqualTo(fromEra);
+        assertThat(page.get("toEra").asLong()).isEqualTo(fromEra + links.size());
+        return links;
+    }
+
+    @Test
+    void gatewayServesEveryProofInPagesAndDownloadsItOnce() throws IOException {
+        serve(1, LINKS);
+        try (Gateway gateway = startGateway(TIMEOUT)) {
+            for (int era = 0; era < ERAS; era += 256) {
+                assertThat(readPage(gateway, era)).isEqualTo(LINKS.subList(era, Math.min(era + 256, ERAS)));
+            }
+            assertThat(servedResponses.get()).as("a page and a lookahead each").isLessThanOrEqualTo(10);
+
+            servers.forEach(Transport::close);
+            assertThat(readPage(gateway, 700)).isEqualTo(LINKS.subList(700, 956));
+            assertThat(readPage(gateway, ERAS)).isEmpty();
+            assertThat(readPage(gateway, 999_999_999)).isEmpty();
+        }
+    }
+
+    /** The gateway has no configuration of the era at which the page starts. */
+    @Test
+    void gatewayServesNoAlteredProofFromTheMiddleOfTheHistory() throws IOException {
+        List<Link> altered = new ArrayList<>(LINKS);
+        Link genuine = LINKS.get(30);
+        altered.set(30, new Link(new Plan.Approved(genuine.plan().plan(), List.of()), genuine.border()));
+        serve(1, altered);
+        try (Gateway gateway = startGateway(Duration.ofSeconds(3))) {
+            assertThat(getPage(gateway, 20).statusCode()).isEqualTo(503);
+        }
+        assertThat(servedResponses.get()).isPositive();
     }
 
     @Test

@@ -49,6 +49,7 @@ public final class Routes {
 
     private static final Pattern PATH =
             Pattern.compile("/v1(?:/services/([^/]+))?/(operations|queries|events(?!/))(?:/([^/]+))?");
+    private static final String ERA = "[0-9]{1,9}";
     private static final String BINARY = "application/octet-stream";
 
     private static final Answer IN_PROGRESS = new Answer(
@@ -138,6 +139,11 @@ public final class Routes {
             exchange.whileConnected(workers).execute(() -> run(exchange, () -> monitoring.serve(exchange, rawPath)));
             return;
         }
+        if (rawPath.equals("/v1/eras")) {
+            requireMethod(exchange, "GET");
+            serveEras(exchange, fromEra(parameters(target, Map.of("fromEra", ERA))));
+            return;
+        }
         Matcher path = PATH.matcher(rawPath);
         if (!path.matches()) {
             throw new RequestException(
@@ -164,8 +170,7 @@ public final class Routes {
 
     private void call(Exchange exchange, URI target, Bytes prefix, String type, boolean query) {
         Map<String, String> parameters = parameters(
-                target,
-                Map.of("receipt", "true|false", "fromEra", "[0-9]{1,9}", "encoding", "hex", "numbers", "string"));
+                target, Map.of("receipt", "true|false", "fromEra", ERA, "encoding", "hex", "numbers", "string"));
         boolean ordered = !query || "true".equals(parameters.get("receipt"));
         List<String> keyHeaders = exchange.request.headers().getAll("Idempotency-Key");
         List<String> key = ordered && !keyHeaders.isEmpty() ? IdempotencyKeys.spellings(keyHeaders) : List.of();
@@ -192,8 +197,28 @@ public final class Routes {
             return;
         }
         document.put("receipt", receipt.get().encode().toByteArray());
-        long fromEra = Long.parseLong(parameters.getOrDefault("fromEra", "0"));
-        after(exchange, eras.addTo(document, fromEra, receipt.get()), all -> exchange.send(answer.kind().status, all));
+        after(
+                exchange,
+                eras.addTo(
+                        document,
+                        fromEra(parameters),
+                        receipt.get().clusterId(),
+                        receipt.get().era()),
+                all -> exchange.send(answer.kind().status, all));
+    }
+
+    private static long fromEra(Map<String, String> parameters) {
+        return Long.parseLong(parameters.getOrDefault("fromEra", "0"));
+    }
+
+    private void serveEras(Exchange exchange, long fromEra) {
+        after(
+                exchange,
+                eras.page(fromEra).handle((page, _) -> Optional.ofNullable(page)),
+                page -> exchange.send(
+                        200,
+                        page.orElseThrow(() -> new RequestException(
+                                503, "no replica supplied the transition proofs in time. Retry later"))));
     }
 
     private static Bytes addType(String type, Bytes body, Bytes prefix) {

@@ -5,6 +5,6 @@
  * client's pool ({@code pbft-callbacks}) delivers events, and a fixed pool ({@code gateway-worker}) handles TLS
  * handshakes and monitoring. The limit on connections bounds the handshakes. Each task of {@code pbft-callbacks},
  * {@code gateway-sync} and {@code gateway-eras} belongs to a call or an event stream, and {@code EraProofs} queues at
- * most 256 downloads per era.
+ * most as many downloads as there can be connections.
  */
 package io.pbft.gateway;
