@@ -66,13 +66,16 @@ public final class KeyProofClient {
         return "key?hex=" + key.toHex() + "&service=" + service.orElse("");
     }
 
-    /** Requests the proof without its history, so that the response is bounded. The history comes from the files. */
+    /**
+     * Requests the proof without its history, so that the response is bounded. The history comes from the files. The caller
+     * confirms a disclosure when it exports the proof.
+     */
     private LedgerProof.Key fetchProof(Bytes key) {
         String name = service.orElse("");
         Bytes stored = ProvenKey.storedKey(name, key);
         Bytes response = Files.isDirectory(Path.of(location))
                 ? Bytes.EMPTY
-                : fetch("proof/" + keyQuery(key) + "&fromEra=" + Era.NUMBER_MAX);
+                : fetch("proof/" + keyQuery(key) + "&disclose=true&fromEra=" + Era.NUMBER_MAX);
         if (response.isEmpty()) {
             throw CliException.usage(
                     "cannot prove a key, because " + source + " has no state. Pass the URL of an observer");

@@ -7,6 +7,7 @@ import com.sun.net.httpserver.HttpServer;
 import io.pbft.audit.history.KeyLookup;
 import io.pbft.audit.history.ProvenKey;
 import io.pbft.crypto.Bytes;
+import io.pbft.crypto.io.DurableFiles;
 import io.pbft.replica.ledger.LedgerException;
 import io.pbft.replica.ledger.LedgerLayout;
 import io.pbft.replica.ledger.LedgerReader;
@@ -267,9 +268,14 @@ public final class ObserverEndpoint implements AutoCloseable {
         if (!fromEra.matches("[0-9]{1,9}")) {
             throw new RequestException(400, "fromEra must be the number of an era");
         }
+        DurableFiles.Content file = new LedgerProver(this::read).export(proof, Long.parseLong(fromEra), warning -> {
+            if (!"true".equals(query.get("disclose"))) {
+                throw new RequestException(409, warning + " To get this proof anyway, add disclose=true");
+            }
+        });
         exchange.getResponseHeaders().set("Content-Type", BINARY);
         if (sendHeaders(exchange, 200, 0)) {
-            new LedgerProver(this::read).write(proof, Long.parseLong(fromEra), body(exchange));
+            file.writeTo(body(exchange));
         }
     }
 

@@ -79,12 +79,14 @@ async function refresh() {
 const describeError = error => [element('p', printable(error.message.trim()), {className: 'problem'})];
 
 /** Makes a link download its target with the token, which the browser would not send by itself. */
-function withToken(link, risk) {
+function withToken(link, disclosure) {
   link.onclick = async event => {
     event.preventDefault();
-    if (risk && !confirm(risk)) return;
+    if (disclosure && !confirm(disclosure)) return;
+    // The link itself lacks the parameter, so that saving or sharing it cannot skip the question.
+    const target = link.href + (disclosure ? '&disclose=true' : '');
     try {
-      const href = URL.createObjectURL(await (await request(link.href)).blob());
+      const href = URL.createObjectURL(await (await request(target)).blob());
       element('a', '', {href, download: link.download}).click();
       URL.revokeObjectURL(href);
     } catch (error) {
@@ -151,7 +153,8 @@ onLookup('key', async () => {
     }),
     withToken(element('a', 'Download a proof for the latest head', {href: 'proof/key?' + query, download: 'key.proof'}),
       'The proof also discloses other entries of the state, which can belong to any client or service.'
-        + ' Give it only to someone who may read the whole state. Download it?'),
+        + ' If its recipient may not read the whole state, use a certified read instead (pbft get --certificate).'
+        + ' Download it?'),
     element('h3', 'Changes, newest first'),
     element('p', 'The proof does not cover this list.'),
     ...await changesOf(query).catch(describeError),

@@ -2,7 +2,6 @@ package io.pbft.cli.ledger;
 
 import io.pbft.audit.history.ProvenKey;
 import io.pbft.audit.observer.KeyProofClient;
-import io.pbft.checkpoint.tree.KeyPath;
 import io.pbft.cli.cluster.HeadFile;
 import io.pbft.cli.support.InputFile;
 import io.pbft.cli.support.NewFile;
@@ -27,7 +26,6 @@ import java.nio.file.Path;
 import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.Callable;
-import java.util.stream.Stream;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Model.CommandSpec;
@@ -130,8 +128,7 @@ final class ProveCommand implements Callable<Integer> {
                     : receiptFile.isPresent()
                             ? proveInclusion(prover, new InputFile(receiptFile.get()))
                             : prover.consistency(HeadFile.read(olderHeadFile.orElseThrow()));
-            risks.confirm(proof instanceof LedgerProof.Key key ? disclosureRisks(key) : List.of());
-            NewFile.write(out, file -> prover.write(proof, fromEra, file));
+            NewFile.write(out, prover.export(proof, fromEra, warning -> risks.confirm(List.of(warning))));
             PrintWriter report = spec.commandLine().getOut();
             report.println("Wrote " + out + " for the head at sequence number "
                     + proof.head().seq() + ".");
@@ -145,16 +142,6 @@ final class ProveCommand implements Callable<Integer> {
         } catch (UncheckedIOException e) {
             throw CliException.unreachable(TerminalText.escapeLine("" + e.getMessage()), e);
         }
-    }
-
-    private static List<String> disclosureRisks(LedgerProof.Key proof) {
-        int others = KeyPath.countOtherEntries(
-                Stream.concat(Stream.of(proof.path()), proof.related().stream()).toList());
-        return others == 0
-                ? List.of()
-                : List.of("The proof also discloses " + others + (others == 1 ? " other entry" : " other entries")
-                        + " of the state, which can belong to any client or service. If its recipient may not read"
-                        + " the whole state, send the receipt of a read instead.");
     }
 
     private static LedgerProof proveInclusion(LedgerProver prover, InputFile file) {

@@ -259,7 +259,7 @@ public final class ExampleLedger {
     private Bytes file(LedgerProof proof) {
         ByteArrayOutputStream out = new ByteArrayOutputStream();
         try {
-            prover.write(proof, 0, out);
+            prover.export(proof, 0, _ -> {}).writeTo(out);
         } catch (IOException e) {
             throw new UncheckedIOException(e);
         }

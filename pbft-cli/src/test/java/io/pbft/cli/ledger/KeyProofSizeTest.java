@@ -52,7 +52,9 @@ class KeyProofSizeTest {
         int[] sizes = new int[SAMPLES];
         for (int i = 0; i < SAMPLES; i++) {
             ByteArrayOutputStream file = new ByteArrayOutputStream();
-            ledger.prover.write(LedgerProver.key(head, key(firstKey + i), path -> node(root, path)), 0, file);
+            ledger.prover
+                    .export(LedgerProver.key(head, key(firstKey + i), path -> node(root, path)), 0, _ -> {})
+                    .writeTo(file);
             sizes[i] = file.size();
         }
         Arrays.sort(sizes);

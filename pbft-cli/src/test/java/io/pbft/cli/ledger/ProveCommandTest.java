@@ -185,7 +185,7 @@ class ProveCommandTest {
     void proofThatDisclosesOtherEntriesIsARisk() throws IOException {
         CommandRun refused = runWithObserver(key -> key, "--key", "greeting");
         assertFails(refused, Exit.NEGATIVE_RESULT, "--accept-risks");
-        assertThat(refused.err()).as("four keys and a system entry").contains("5 other entries");
+        assertThat(refused.err()).as("four keys and a system entry").contains("5 other entries", "certified read");
 
         proveWithObserver(key -> key, "--key", "greeting");
         assertThat(Files.readString(proof, StandardCharsets.ISO_8859_1)).contains("alice", "100");
@@ -313,7 +313,7 @@ class ProveCommandTest {
 
     private byte[] encode(LedgerProof content) throws IOException {
         ByteArrayOutputStream out = new ByteArrayOutputStream();
-        ledger.prover.write(content, 0, out);
+        ledger.prover.export(content, 0, _ -> {}).writeTo(out);
         return out.toByteArray();
     }
 

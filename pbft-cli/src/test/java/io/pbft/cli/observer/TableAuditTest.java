@@ -34,8 +34,13 @@ import io.pbft.replica.table.Index;
 import io.pbft.replica.table.Table;
 import io.pbft.support.Exit;
 import io.pbft.support.jar.ServiceFiles;
+import java.io.IOException;
 import java.net.InetAddress;
 import java.net.InetSocketAddress;
+import java.net.URI;
+import java.net.http.HttpClient;
+import java.net.http.HttpResponse;
+import java.net.http.HttpResponse.BodyHandlers;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.Map;
@@ -132,6 +137,7 @@ public class TableAuditTest {
                 Eventually.holds(
                         "the observer has the write",
                         () -> observer.status().path("replayedSeq").asLong() >= last);
+                checkDisclosureGuard("http://127.0.0.1:" + endpoint.port());
                 checkProofs("http://127.0.0.1:" + endpoint.port());
                 checkLookups(new Lookups(observer, copy.source()));
             }
@@ -166,6 +172,27 @@ public class TableAuditTest {
         String out = "--out=" + work.resolve(file);
         return TestToken.run(
                 "ledger", "prove", url, "--service=bank", "--table", table, "--key", key, out, "--accept-risks");
+    }
+
+    /** Searches for an absent key that belongs in a leaf with other entries. */
+    private static void checkDisclosureGuard(String url) throws IOException, InterruptedException {
+        try (HttpClient http = HttpClient.newHttpClient()) {
+            int key = 10;
+            while (get(http, url + "/proof/key?hex=" + key).statusCode() == 200) {
+                assertThat(++key).as("some proof is refused").isLessThan(100);
+            }
+            String route = url + "/proof/key?hex=" + key;
+            for (String query : List.of("", "&disclose=false", "&disclose")) {
+                HttpResponse<String> refusal = get(http, route + query);
+                assertThat(refusal.statusCode()).isEqualTo(409);
+                assertThat(refusal.body()).contains("certified read", "disclose=true");
+            }
+            assertThat(get(http, route + "&disclose=true").body()).startsWith("PBFTPROF");
+        }
+    }
+
+    private static HttpResponse<String> get(HttpClient http, String url) throws IOException, InterruptedException {
+        return http.send(TestToken.request(URI.create(url)).build(), BodyHandlers.ofString());
     }
 
     private void checkProofs(String url) {

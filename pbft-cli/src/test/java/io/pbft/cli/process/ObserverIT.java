@@ -151,7 +151,7 @@ class ObserverIT {
             first.awaitValue("three");
             assertThat(first.process.awaitErr(line -> line.contains("Replayed from")))
                     .doesNotContain("entry 0 ");
-            LedgerProof.Key proof = (LedgerProof.Key) first.verified(first.request("/proof/key?hex=6b"));
+            LedgerProof.Key proof = (LedgerProof.Key) first.verified(first.request("/proof/key?hex=6b&disclose=true"));
             assertThat(proof.path().value()).contains(Bytes.utf8("three"));
             assertThat(HeadFrames.era(proof.head())).isEqualTo(5);
             CommandRun replay = replay(first.url);
@@ -251,6 +251,25 @@ class ObserverIT {
         }
     }
 
+    /** Shows the question and the start of the file on the page, instead of a dialog and a download. */
+    private static void checkProofDownload(Browser browser) {
+        assertThat(browser.evaluate("""
+                        (() => {
+                          const result = document.getElementById('key-result');
+                          window.confirm = question => !result.append(question);
+                          const create = URL.createObjectURL;
+                          URL.createObjectURL = blob => {
+                            URL.createObjectURL = create;
+                            blob.slice(0, 8).text().then(magic => result.append(magic));
+                            return 'javascript:';
+                          };
+                          result.querySelector('a').click();
+                          return result.querySelector('a').href;
+                        })()""")).doesNotContain("disclose");
+        browser.awaitText("key-result", "use a certified read");
+        browser.awaitText("key-result", "PBFTPROF");
+    }
+
     private void checkPage(RunningObserver observer, Path receipt) throws IOException {
         try (Browser browser = new Browser(temp)) {
             browser.open(observer.url);
@@ -275,6 +294,7 @@ class ObserverIT {
             assertThat(browser.evaluate("document.querySelector('.change').textContent"))
                     .contains("client 0", "202e")
                     .doesNotContain(RIGHT_TO_LEFT);
+            checkProofDownload(browser);
             browser.type("receipt", genesisFile.toString());
             browser.click("find-receipt");
             browser.awaitText("receipt-result", "not a receipt");

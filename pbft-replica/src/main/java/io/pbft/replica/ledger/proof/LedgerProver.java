@@ -8,6 +8,7 @@ import io.pbft.checkpoint.tree.TreeNode.MalformedNode;
 import io.pbft.crypto.Bytes;
 import io.pbft.crypto.Digest;
 import io.pbft.crypto.MerkleTree;
+import io.pbft.crypto.io.DurableFiles;
 import io.pbft.protocol.ReplyLeaf;
 import io.pbft.protocol.codec.Codec;
 import io.pbft.protocol.ledger.LedgerFrontier;
@@ -21,12 +22,12 @@ import io.pbft.replica.ledger.LedgerSource;
 import io.pbft.replica.ledger.Subtree;
 import io.pbft.replica.ledger.proof.LedgerProof.EntryPath;
 import io.pbft.replica.ledger.proof.MerklePath.Range;
-import java.io.IOException;
-import java.io.OutputStream;
 import java.util.List;
 import java.util.Optional;
+import java.util.function.Consumer;
 import java.util.function.Function;
 import java.util.stream.LongStream;
+import java.util.stream.Stream;
 
 /**
  * Creates proofs from a copy of the ledger, with a number of reads that is logarithmic in its size. It verifies no
@@ -122,10 +123,27 @@ public final class LedgerProver {
         }
     }
 
-    /** Writes a {@link ProofFile} for a verifier that has the configuration of {@code fromEra}. */
-    public void write(LedgerProof proof, long fromEra, OutputStream out) throws IOException {
-        ProofFile.writeContent(proof, out);
-        ProofFile.writeHistory(history(fromEra, HeadFrames.era(proof.head())), out);
+    /**
+     * Returns the {@link ProofFile} for a verifier that has the configuration of {@code fromEra}.
+     *
+     * @param confirmDisclosure receives a warning if the proof contains other entries of the state, and must throw unless
+     *     the user has accepted that
+     */
+    public DurableFiles.Content export(LedgerProof proof, long fromEra, Consumer<String> confirmDisclosure) {
+        int others = proof instanceof LedgerProof.Key key
+                ? KeyPath.countOtherEntries(Stream.concat(Stream.of(key.path()), key.related().stream())
+                        .toList())
+                : 0;
+        if (others > 0) {
+            confirmDisclosure.accept("The proof also discloses " + others
+                    + (others == 1 ? " other entry" : " other entries")
+                    + " of the state, which can belong to any client or service. If its recipient may not read the whole"
+                    + " state, use a certified read instead: pbft get or pbft call --query, with --certificate FILE.");
+        }
+        return out -> {
+            ProofFile.writeContent(proof, out);
+            ProofFile.writeHistory(history(fromEra, HeadFrames.era(proof.head())), out);
+        };
     }
 
     /** Lazily reads the transition proofs between two eras. */
