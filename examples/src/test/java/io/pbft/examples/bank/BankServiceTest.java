@@ -4,6 +4,7 @@ import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertThrows;
 
 import io.pbft.client.service.TypedClient;
+import io.pbft.crypto.Bytes;
 import io.pbft.examples.bank.BankApi.Account;
 import io.pbft.examples.bank.BankApi.Get;
 import io.pbft.examples.bank.BankApi.Hold;
@@ -11,6 +12,7 @@ import io.pbft.examples.bank.BankApi.ListAccounts;
 import io.pbft.examples.bank.BankApi.Open;
 import io.pbft.examples.bank.BankApi.Release;
 import io.pbft.examples.bank.BankApi.Transfer;
+import io.pbft.protocol.Rights;
 import io.pbft.protocol.service.Rejection;
 import io.pbft.protocol.service.TypedOperation;
 import io.pbft.replica.service.PinnedJar;
@@ -76,6 +78,20 @@ class BankServiceTest {
         assertEquals(
                 List.of(new Account("bob", "birch", 0)),
                 state.call(bank, new ListAccounts("birch", Optional.empty())).rows());
+    }
+
+    @Test
+    void restrictedClientNeedsThePrefixOfTheOwnerThatItLists() {
+        state.admit("cedar");
+        state.addClient("cedar", new Rights(false, List.of(Bytes.utf8("accounts#cedar"))));
+        Account own = state.call(bank, "cedar", new Open("cedar-1", 5));
+
+        assertEquals(
+                List.of(own),
+                state.call(bank, "cedar", new ListAccounts("cedar", Optional.empty()))
+                        .rows());
+        assertRejected("NOT_PERMITTED", "cedar", new ListAccounts("acme", Optional.empty()));
+        assertRejected("NOT_PERMITTED", "cedar", new ListAccounts("unknown", Optional.empty()));
     }
 
     @Test

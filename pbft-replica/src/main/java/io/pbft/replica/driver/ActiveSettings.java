@@ -384,6 +384,7 @@ final class ActiveSettings {
     ClusterRules clusterRules(long seq) {
         return new ClusterRules(
                 isActive(Feature.GUARDED_SERVICES),
+                isActive(Feature.CHECKED_RANGES),
                 seq >= RESTORED_SEQ_MIN && Feature.FIRST_USE_AFTER_RESTORE.isInitialIn(clusterId),
                 refusesEmbedded());
     }

@@ -1,7 +1,10 @@
 package io.pbft.replica.table;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.junit.jupiter.api.Assertions.assertDoesNotThrow;
 
+import io.pbft.replica.host.limits.ClusterRules;
+import io.pbft.replica.host.limits.HostContext;
 import java.io.IOException;
 import java.io.InputStream;
 import java.nio.charset.StandardCharsets;
@@ -19,6 +22,8 @@ import org.junit.jupiter.api.io.TempDir;
  */
 @Tag("slow")
 class ExecutionTraceTest {
+    private static final ClusterRules BELOW_LEVEL_8 = new ClusterRules(true, false, false, false);
+
     /** Equal digests prove little unless the cases reach these paths. */
     private static final List<String> PATHS = List.of(
             "The input must be one JSON value",
@@ -36,10 +41,12 @@ class ExecutionTraceTest {
             "1000000 steps or");
 
     @Test
-    void stepsResultsErrorsAndStoredBytesEqualThoseOfTheRelease(@TempDir Path directory)
-            throws IOException, InterruptedException {
+    void stepsResultsErrorsAndStoredBytesEqualThoseOfTheRelease(@TempDir Path directory) throws IOException {
         Set<String> unreached = new TreeSet<>(PATHS);
-        List<String> trace = ExecutionTrace.record(directory, text -> unreached.removeIf(text::contains));
+        List<String> trace = HostContext.runWith(
+                BELOW_LEVEL_8,
+                () -> assertDoesNotThrow(
+                        () -> ExecutionTrace.record(directory, text -> unreached.removeIf(text::contains))));
         try (InputStream in = getClass().getResourceAsStream("execution-trace-0.8.0.txt")) {
             assertThat(trace)
                     .containsExactlyElementsOf(new String(in.readAllBytes(), StandardCharsets.UTF_8)

@@ -46,6 +46,11 @@ public interface CallContext extends FormatMeter.Call {
         return true;
     }
 
+    /** Returns whether a client needs the permission for a whole index range, and a cursor names its table and index. */
+    default boolean checksRanges() {
+        return true;
+    }
+
     /**
      * Returns whether a built-in service must advance its counters at its first use, because the cluster was restored
      * or is a successor. The original cluster may have first used that service after the backup. The restore itself

@@ -69,11 +69,24 @@ enum PartType {
      */
     static Bytes reverse(Bytes part) {
         FormatMeter.charge(part.size());
-        byte[] complement = part.toByteArray();
-        for (int i = 0; i < complement.length; i++) {
-            complement[i] = (byte) ~complement[i];
+        return end(HexFormat.of().formatHex(complement(part.toByteArray())));
+    }
+
+    /** Undoes {@link #reverse} for a sequence of parts. */
+    static Bytes restore(Bytes reversed) {
+        return Bytes.wrap(complement(HexFormat.of().parseHex(reversed.toUtf8().replace(END, ""))));
+    }
+
+    private static byte[] complement(byte[] bytes) {
+        for (int i = 0; i < bytes.length; i++) {
+            bytes[i] = (byte) ~bytes[i];
         }
-        return end(HexFormat.of().formatHex(complement));
+        return bytes;
+    }
+
+    /** Returns the number of encoded parts in a text. */
+    static int count(String parts) {
+        return parts.length() - parts.replace(END, "").length();
     }
 
     private static Bytes end(String text) {

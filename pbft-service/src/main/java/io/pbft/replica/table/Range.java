@@ -4,11 +4,9 @@ import io.pbft.checkpoint.StateView;
 import io.pbft.checkpoint.StateView.Entry;
 import io.pbft.crypto.Bytes;
 import io.pbft.protocol.service.Page;
-import io.pbft.protocol.service.rules.FormatMeter;
 import io.pbft.protocol.service.rules.JarBehavior;
 import io.pbft.replica.limits.CallContext;
 import java.util.ArrayList;
-import java.util.Base64;
 import java.util.List;
 import java.util.Optional;
 import org.jspecify.annotations.Nullable;
@@ -76,7 +74,7 @@ public final class Range<V> {
 
     /** Returns all rows of a range that is known to be small. The caller may change the table while it uses the list. */
     public List<V> list(StateView view) {
-        return read(view, start, Integer.MAX_VALUE, Long.MAX_VALUE, Long.MAX_VALUE)
+        return read(view, Bytes.EMPTY, Integer.MAX_VALUE, Long.MAX_VALUE, Long.MAX_VALUE)
                 .rows();
     }
 
@@ -85,28 +83,48 @@ public final class Range<V> {
      * arguments may come from a client, because no cursor leads outside this range. A cursor stays valid when rows change.
      *
      * @param cursor the {@link Page#next} of the previous page, or empty for the first page
+     * @throws IllegalArgumentException if the cursor is invalid, or belongs to a different table, index or direction
      */
     public Page<V> page(StateView view, Optional<String> cursor, int limit) {
         if (limit < 1) {
             throw new IllegalArgumentException("the limit of a page must be at least 1, not " + limit);
         }
-        Bytes first = cursor.map(Range::decodeCursor)
-                .filter(position -> position.compareTo(start) > 0)
-                .orElse(start);
-        return read(view, first, limit, Table.ROW_BYTES_MAX, PAGE_STEPS_MAX);
+        Bytes position = cursor.map(cursors()::decode).orElse(Bytes.EMPTY);
+        return read(view, position, limit, Table.ROW_BYTES_MAX, PAGE_STEPS_MAX);
     }
 
-    private static Bytes decodeCursor(String cursor) {
-        FormatMeter.charge(cursor.length() / 2);
-        try {
-            return Bytes.wrap(Base64.getUrlDecoder().decode(cursor));
-        } catch (IllegalArgumentException e) {
-            // The JDK's message may differ between replicas.
-            throw new IllegalArgumentException("the cursor is invalid. Pass the field next of the previous page", e);
+    private Cursors cursors() {
+        Bytes entries = index == null ? table.layout.rows() : table.layout.entriesOf(index.name);
+        return new Cursors(
+                entries,
+                index != null && index.keyType.descending() > 0,
+                remaining.parts().size());
+    }
+
+    /**
+     * Makes the guard check the client's prefixes before the scan, so that a denial depends on no stored row. The leading
+     * parts count as the start of a row's key. If they continue beyond the index key, only that continuation counts.
+     */
+    private void requirePermitted(StateView guarded, Index<V> used, Bytes cursor) {
+        Bytes leading = prefix.view(table.layout.entriesOf(used.name).size(), prefix.size());
+        guarded.get(
+                PartType.count(leading.toUtf8()) > used.keyType.parts().size()
+                        ? table.layout.rowOf(used, prefix)
+                        : table.layout
+                                .rows()
+                                .concat(used.keyType.descending() > 0 ? PartType.restore(leading) : leading));
+        if (!cursor.isEmpty()) {
+            // A real cursor names a row that the client has read. A chosen one could search for the key of a foreign
+            // row.
+            guarded.get(table.layout.rowOf(used, prefix.concat(cursor)));
         }
     }
 
-    private Page<V> read(StateView guarded, Bytes first, int limit, long bytesMax, long stepsMax) {
+    private Page<V> read(StateView guarded, Bytes cursor, int limit, long bytesMax, long stepsMax) {
+        if (index != null && CallContext.current().checksRanges()) {
+            requirePermitted(guarded, index, cursor);
+        }
+        Bytes first = cursor.compareTo(start) > 0 ? cursor : start;
         StateView view = TableAccess.ofView(guarded, table.layout);
         if (index == null) {
             table.layout.check(view);
@@ -155,8 +173,7 @@ public final class Range<V> {
     }
 
     private Page<V> pageUntil(Bytes position, List<V> rows) {
-        return new Page<>(
-                rows, Optional.of(Base64.getUrlEncoder().withoutPadding().encodeToString(position.toByteArray())));
+        return new Page<>(rows, Optional.of(cursors().encode(position)));
     }
 
     /** Returns the stored row that an entry of this range contains or refers to, or null if the entry is left over. */

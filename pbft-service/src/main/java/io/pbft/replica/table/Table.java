@@ -230,7 +230,10 @@ public final class Table<K, V> {
         return Range.of(this, null, layout.rows(), keyType, leadingParts);
     }
 
-    /** Selects rows in the order of an index. The parts of the index key are followed by those of the row's key. */
+    /**
+     * Selects rows in the order of an index. The parts of the index key are followed by those of the row's key. A client with
+     * prefixes can read the range only if they cover the table, or the leading parts when these are read as a row's key.
+     */
     public Range<V> rowsBy(Index<V> index, Object... leadingParts) {
         if (!indexes.contains(index)) {
             throw new IllegalArgumentException(
@@ -313,7 +316,7 @@ public final class Table<K, V> {
     Bytes digest(Index<?> index) {
         // The class path can supply the same table to jars of different feature levels.
         Bytes code = digests.computeIfAbsent(
-                index.name + PartType.END + JarBehavior.REBUILDS_FOR_STATIC_DATA.applies(),
+                index.name + PartType.END + CallContext.current().level(),
                 unused -> CallContext.current()
                         .indexDigest(
                                 index.name, index.keyOf.getClass(), index.keyClass, format.type(), format.version()));

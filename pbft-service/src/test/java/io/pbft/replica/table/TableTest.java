@@ -180,9 +180,8 @@ class TableTest {
         }
         Range<Payment> range = PAYMENTS.rows("west").from(3).until(6);
         List<Payment> allowed = range.list(state);
-        Stream<String> forged = Stream.concat(
-                        entries().stream().map(StateView.Entry::key),
-                        Stream.of(Bytes.EMPTY, Bytes.utf8("0".repeat(9_000)), Bytes.fromHex("ffff")))
+        Stream<String> forged = Stream.of("", "#\0", "0".repeat(9_000) + "#\0", "~#\0")
+                .map(Bytes::utf8)
                 .map(key -> Base64.getUrlEncoder().encodeToString(key.toByteArray()));
         Stream<String> foreign = IntStream.range(1, 9)
                 .mapToObj(limit -> PAYMENTS.rows("east")
@@ -197,6 +196,30 @@ class TableTest {
                         .isSubsetOf(allowed));
         assertThatThrownBy(() -> range.page(state, Optional.of("?"), 1)).hasMessageContaining("cursor is invalid");
         assertThatThrownBy(() -> range.page(state, Optional.empty(), 0)).hasMessageContaining("at least 1");
+    }
+
+    @Test
+    void cursorBelongsToItsTableIndexAndDirection() {
+        Index<Payment> reversed = BY_PAYEE.descending();
+        Index<Payment> twin = Index.of("twin", String.class, Payment::payee);
+        Table<Id, Payment> later = Table.of("payments", Payment.class, Id.class, Payment::id, reversed, twin);
+        IntStream.range(0, 3).forEach(number -> PAYMENTS.put(state, payment("west", number)));
+        Optional<String> cursor = PAYMENTS.rowsBy(BY_PAYEE, "bob")
+                .page(state, Optional.empty(), 1)
+                .next();
+
+        for (Range<Payment> foreign : List.of(
+                PAYMENTS.rows(),
+                PAYMENTS.rowsBy(BY_PAYEE),
+                NEIGHBOR.rowsBy(BY_PAYEE, "bob"),
+                later.rowsBy(twin, "bob"),
+                later.rowsBy(reversed, "bob"))) {
+            assertThatThrownBy(() -> foreign.page(state, cursor, 1)).hasMessageContaining("cursor is invalid");
+        }
+        for (String text : List.of("null", "undefined1", "_w", "AA", "0".repeat(9_000))) {
+            assertThatThrownBy(() -> PAYMENTS.rows().page(state, Optional.of(text), 1))
+                    .hasMessageContaining("cursor is invalid");
+        }
     }
 
     @Test

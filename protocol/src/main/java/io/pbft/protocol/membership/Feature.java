@@ -89,7 +89,13 @@ public enum Feature {
     GUARDED_SERVICES(Release.V0_10),
 
     /** A client or a grant can be limited to named operations of typed services. */
-    OPERATION_LIMITS(Release.V0_10);
+    OPERATION_LIMITS(Release.V0_10),
+
+    /** An embedded or unpinned service checks its index ranges and cursors like a pinned jar of this level. */
+    CHECKED_RANGES(Release.V0_11),
+
+    /** A migration or conversion leaves a gap in the event log, at which the watches of its service end. */
+    MIGRATION_GAPS(Release.V0_11);
 
     private final Release release;
 

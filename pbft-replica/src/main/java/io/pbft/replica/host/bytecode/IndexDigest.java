@@ -45,7 +45,8 @@ import org.objectweb.asm.tree.VarInsnNode;
  * <p>It covers the methods that the function can reach, and those of the row's types that a library calls. If the code
  * creates an object, or a call may have several targets, it covers the whole class. The digest is empty if the function
  * is not written in exactly one call of {@link Index#of}, captures values or uses reflection. From feature level 7
- * on, it is also empty if the function may read mutable {@link StaticData}.
+ * on, it is also empty if the function may read mutable {@link StaticData}. From level 8 on, it covers the
+ * outcomes of {@link TypeTests}.
  */
 public final class IndexDigest {
     private static final int METHODS_MAX = 2_000;
@@ -54,7 +55,7 @@ public final class IndexDigest {
     private static final Pattern REFLECTION = Pattern.compile(
             "java/lang/(reflect/|invoke/|Class(?!\\.desired)(Loader)?\\.).*|java/util/(Resource|Service).*");
     private static final Pattern CLASS_NAME = Pattern.compile("L([^;<:]+)[;<]");
-    private static final List<String> CALLBACKS = List.of("<init>", "toString", "equals", "hashCode", "compareTo");
+    static final List<String> CALLBACKS = List.of("<init>", "toString", "equals", "hashCode", "compareTo");
 
     /** Matches the calls that may depend on the order of an enum's constants or on all components of a record. */
     private static final Pattern INSPECTS = Pattern.compile("(?!java/(lang/[^EOR]|time|math))"
@@ -149,8 +150,12 @@ public final class IndexDigest {
 
     private void addDataClassesIf(boolean isNeeded) {
         if (isNeeded) {
-            List.copyOf(visited).forEach(other -> addClass(other.replaceFirst("^data ", "")));
+            visitedTypes().forEach(this::addClass);
         }
+    }
+
+    private List<String> visitedTypes() {
+        return visited.stream().map(name -> name.replaceFirst("^data ", "")).toList();
     }
 
     private void addDataTypes(String signature) {
@@ -227,6 +232,9 @@ public final class IndexDigest {
             method.instructions.forEach(node -> text.append(node.getOpcode()).append(operands(node, method)));
             method.tryCatchBlocks.forEach(block ->
                     text.append(block.type).append(positions(method, List.of(block.start, block.end, block.handler))));
+        }
+        if (JarBehavior.DIGESTED_SUPERTYPES.applies()) {
+            new TypeTests(this::load, methods).describe(visitedTypes()).forEach(pair -> text.append(pair + ";"));
         }
         return Digest.of(Bytes.utf8(text.toString())).toHex();
     }

@@ -67,6 +67,11 @@ public final class HostContext implements CallContext {
     }
 
     @Override
+    public boolean checksRanges() {
+        return runsJar() ? JarBehavior.CHECKED_RANGES.appliesAt(meter.level) : clusterRules.checksRanges();
+    }
+
+    @Override
     public boolean followsRestore() {
         return clusterRules.followsRestore() && !runsJar();
     }

@@ -63,6 +63,12 @@ public enum JarBehavior {
     /** A table reaches its layout and indexes for a client that has a prefix only for its rows. */
     EXEMPT_TABLE_ENTRIES(7),
 
+    /** A client needs the permission for an index range before its scan, and a cursor names its table and index. */
+    CHECKED_RANGES(8),
+
+    /** The digest of an index function that tests a type covers the supertypes that decide the test. */
+    DIGESTED_SUPERTYPES(8),
+
     /** A table's layout states whether it has no failed rows, and writes and index queries then do not look for any. */
     INTACT_TABLES(7),
 
