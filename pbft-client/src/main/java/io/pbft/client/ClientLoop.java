@@ -21,6 +21,7 @@ import io.pbft.protocol.ClusterConfig;
 import io.pbft.protocol.Limits;
 import io.pbft.protocol.MalformedMessage;
 import io.pbft.protocol.NodeId;
+import io.pbft.protocol.Outcome;
 import io.pbft.protocol.Place;
 import io.pbft.protocol.Sealer;
 import io.pbft.protocol.Verifier;
@@ -29,6 +30,7 @@ import io.pbft.protocol.codec.CompactReplyCodec;
 import io.pbft.protocol.codec.ProvenReplies;
 import io.pbft.protocol.message.Message;
 import io.pbft.protocol.message.Signed;
+import io.pbft.protocol.message.client.LogBinding;
 import io.pbft.protocol.message.client.ReadReply;
 import io.pbft.protocol.message.client.Request;
 import io.pbft.protocol.message.client.SpreadRequest;
@@ -186,7 +188,7 @@ final class ClientLoop implements Network.Listener, Following.SubscriptionContro
                 cluster.parameters(),
                 config.spreadBytes(),
                 config.receiveBytesMax());
-        this.core = new ClientCore(limits, epochs.next());
+        this.core = new ClientCore(limits, epochs.next(), log == null ? 1 : LogBinding.firstNumber(log.id()));
         this.sealer = new Sealer(cluster.clusterId(), self, config.signer());
         this.clusterTracker = new ClusterConfigTracker(cluster, config.scheme(), config.clientId());
         this.verifierFactory = verifierFactory;
@@ -487,14 +489,18 @@ final class ClientLoop implements Network.Listener, Following.SubscriptionContro
     private void renewIdleSession() {
         boolean paused = clock.nanoTime() - idleSinceNanos > SESSION_IDLE_NANOS_MAX;
         if (paused && core.report().pending() == 0) {
-            long epoch = epochs.next();
-            // A request that is rejected as being in the future could still be executed later. The core must therefore
-            // probe a session before use if it may be in the future, or if it may already be expired because the local
-            // clock was set back.
-            long aheadMillisMax = 2L * cluster().parameters().clockSkewMillis();
-            boolean fits = epoch >>> Input.SessionStarted.RANDOM_BITS <= core.agreedMillis() + aheadMillisMax;
-            stepCore(new Input.SessionStarted(epoch, !fits || epochs.hasClockStepped()));
+            stepCore(nextSession());
         }
+    }
+
+    private Input.SessionStarted nextSession() {
+        long epoch = epochs.next();
+        // A request that is rejected as being in the future could still be executed later. The core must therefore
+        // probe a session before use if it may be in the future, or if it may already be expired because the local
+        // clock was set back.
+        long aheadMillisMax = 2L * cluster().parameters().clockSkewMillis();
+        boolean fits = epoch >>> Input.SessionStarted.RANDOM_BITS <= core.agreedMillis() + aheadMillisMax;
+        return new Input.SessionStarted(epoch, !fits || epochs.hasClockStepped());
     }
 
     private void onEvent(Event event) {
@@ -682,6 +688,8 @@ final class ClientLoop implements Network.Listener, Following.SubscriptionContro
                 send(to, new SpreadRequest(signRequest(request)));
             case Effect.SubscriptionEffect subscription -> subscriptions.executeEffect(subscription);
             case Effect.FailCall fail -> calls.fail(fail.ticket(), fail.failure());
+            case Effect.RequestNewSession begin
+            when begin.reason() == Outcome.OUT_OF_WINDOW -> core.step(nextSession(), effects);
             case Effect.RequestNewSession begin -> {
                 rejectedSessionCount++;
                 if (Long.bitCount(rejectedSessionCount) == 1) {

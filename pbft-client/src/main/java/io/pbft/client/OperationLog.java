@@ -1,5 +1,6 @@
 package io.pbft.client;
 
+import io.pbft.protocol.message.client.LogBinding;
 import io.pbft.protocol.message.client.Request;
 import java.util.concurrent.CompletableFuture;
 import org.jetbrains.annotations.ApiStatus;
@@ -25,6 +26,16 @@ public interface OperationLog {
     @ApiStatus.Internal
     @SuppressWarnings("exports")
     CompletableFuture<?> sync();
+
+    /**
+     * Internal. Returns the ID with which this log claims its client (see {@link LogBinding}). A log without an ID neither
+     * binds the client nor is ever refused, so it can share a key with a gateway.
+     */
+    @ApiStatus.Internal
+    @SuppressWarnings("exports")
+    default long id() {
+        return LogBinding.NO_LOG;
+    }
 
     /** Internal. Reports that an internal error stops the client, before its outstanding operations fail. */
     @ApiStatus.Internal

@@ -19,6 +19,7 @@ import io.pbft.protocol.message.Checkpoint;
 import io.pbft.protocol.message.CheckpointCertificate;
 import io.pbft.protocol.message.Message;
 import io.pbft.protocol.message.Signed;
+import io.pbft.protocol.message.client.LogBinding;
 import io.pbft.protocol.message.client.Request;
 import io.pbft.protocol.proof.EraProofChain;
 import io.pbft.replica.Operation;
@@ -288,7 +289,9 @@ final class CharterCluster {
 
     Submission submit(int client, Signer key, long number, Bytes operation) {
         crashAtRandom();
-        Request request = new Request(client, nowMillis() << 20 | ++sessionCount, 1, number, -1, List.of(operation));
+        long lowest = LogBinding.firstNumber(LogBinding.logOf(number));
+        Request request =
+                new Request(client, nowMillis() << 20 | ++sessionCount, lowest, number, -1, List.of(operation));
         Message signed = new Sealer(world.clusterId(), NodeId.client(client), key)
                 .seal(request)
                 .message();

@@ -8,6 +8,7 @@ import io.pbft.protocol.MalformedMessage;
 import io.pbft.protocol.kv.KvOperation;
 import io.pbft.protocol.kv.KvResult;
 import io.pbft.protocol.ledger.FiredTimer;
+import io.pbft.protocol.message.client.LogBinding;
 import io.pbft.protocol.service.Bundle;
 import io.pbft.protocol.service.Service;
 import io.pbft.protocol.service.Timer;
@@ -43,7 +44,11 @@ public record DecodedOperation(
 
     /** Decodes the operation of a client that is not an administrator. */
     static DecodedOperation of(Bytes operation) {
-        return decode("", operation, LAYERS_MAX);
+        return LogBinding.decode(operation)
+                .map(replaced -> "bind the sender's log"
+                        + (replaced.equals(LogBinding.NONE) ? "" : " instead of " + replaced.name()))
+                .map(text -> new DecodedOperation(() -> text, Literal::of, List.of(), List.of(), false))
+                .orElseGet(() -> decode("", operation, LAYERS_MAX));
     }
 
     /** Decodes a {@link FiredTimer}, whose bytes are empty unless a replay has reproduced them. */

@@ -92,8 +92,8 @@ public final class GatewayCommand implements Callable<Integer> {
     @Option(
             names = "--data",
             paramLabel = "DIR",
-            description = "Store the idempotency keys in DIR (default: D/client-J/gateway). If it is lost, retries"
-                    + " execute again.")
+            description = "Store the idempotency keys in DIR (default: D/client-J/gateway). A client can use only"
+                    + " one such directory.")
     private Optional<Path> data = Optional.empty();
 
     @Option(
@@ -110,6 +110,13 @@ public final class GatewayCommand implements Callable<Integer> {
                     + " restore, or confirm that a successor's gateway has none. A successor adopts its"
                     + " predecessor's keys by default.")
     private Optional<KeyInheritance.Choice> earlierKeys = Optional.empty();
+
+    @Option(
+            names = "--replace-log",
+            paramLabel = "NAME",
+            description = "Take over from the gateway whose log has this name, which a refused start reports. That"
+                    + " gateway stops, and retries of its requests execute again here.")
+    private Optional<String> replacedLog = Optional.empty();
 
     @Option(
             names = "--timeout",
@@ -134,6 +141,7 @@ public final class GatewayCommand implements Callable<Integer> {
                 data.orElse(standard),
                 Durations.parse("--key-retention", keyRetention, "1m", "99999d"),
                 earlierKeys,
+                replacedLog,
                 TRANSFER_TIMEOUT.plus(timeout.multipliedBy(2)));
         // Two gateways of one client would not see each other's keys, so the default directory is locked as well.
         try (DirectoryLock keys = lock(settings.data());

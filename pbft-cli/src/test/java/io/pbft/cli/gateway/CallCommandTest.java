@@ -10,6 +10,7 @@ import io.pbft.crypto.Bytes;
 import io.pbft.gateway.Access;
 import io.pbft.gateway.Gateway;
 import io.pbft.gateway.testing.Caller;
+import io.pbft.gateway.testing.SharedLog;
 import io.pbft.support.text.Json;
 import io.pbft.transport.BufferLimit;
 import java.io.IOException;
@@ -75,7 +76,12 @@ class CallCommandTest {
                         TestToken.TOKEN,
                         List.of()),
                 new Gateway.Settings(
-                        cluster.shop.resolve("cluster.json"), data, Duration.ofDays(1), Optional.empty(), PATIENT),
+                        cluster.shop.resolve("cluster.json"),
+                        SharedLog.in(data, cluster.client()),
+                        Duration.ofDays(1),
+                        Optional.empty(),
+                        Optional.empty(),
+                        PATIENT),
                 new BufferLimit(64 << 20));
     }
 

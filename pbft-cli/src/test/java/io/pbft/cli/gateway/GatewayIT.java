@@ -8,6 +8,7 @@ import io.pbft.cli.Eventually;
 import io.pbft.cli.PbftProcess;
 import io.pbft.cli.TestToken;
 import io.pbft.gateway.testing.Caller;
+import io.pbft.gateway.testing.SharedLog;
 import io.pbft.replica.server.net.FreePorts;
 import java.io.IOException;
 import java.net.InetAddress;
@@ -56,6 +57,10 @@ class GatewayIT {
     }
 
     private PbftProcess start(String shell, Object... options) throws Exception {
+        int data = List.of(options).indexOf("--data");
+        SharedLog.in(
+                data < 0 ? Files.createDirectories(cluster.shop.resolve("client-1/gateway")) : (Path) options[data + 1],
+                cluster.client());
         Stream<Object> words =
                 Stream.of("gateway", "--dir", cluster.shop, "--listen", "127.0.0.1:" + port, "--timeout", 200);
         PbftProcess gateway = PbftProcess.startAfter(

@@ -7,6 +7,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import com.fasterxml.jackson.databind.JsonNode;
 import io.pbft.cli.ClusterFixture;
 import io.pbft.cli.Eventually;
+import io.pbft.cli.Replicas;
 import io.pbft.cli.TestToken;
 import io.pbft.cli.released.ReleasedArchive;
 import io.pbft.client.ClientConfig;
@@ -64,6 +65,7 @@ class KeyInheritanceTest {
 
     private ShopCluster cluster;
     private Gateway gateway;
+    private Optional<String> replaced = Optional.empty();
 
     @AfterEach
     void stopAll() {
@@ -89,7 +91,7 @@ class KeyInheritanceTest {
                         Optional.empty(),
                         TestToken.TOKEN,
                         List.of()),
-                new Gateway.Settings(directory.resolve("cluster.json"), keys, DAY, choice, DAY));
+                new Gateway.Settings(directory.resolve("cluster.json"), keys, DAY, choice, replaced, DAY));
     }
 
     private void start(Path keys) throws IOException {
@@ -110,6 +112,13 @@ class KeyInheritanceTest {
         return post("count/queries", "[" + payment + "]", "ignored")
                 .get("result")
                 .asInt();
+    }
+
+    /** Returns the name of the log that the gateway would have to replace. */
+    private String assertRefusedByTheCluster() {
+        String error = gateway.failure().handle((_, e) -> e.getMessage()).join();
+        assertThat(error).contains("--replace-log ");
+        return error.substring(error.lastIndexOf(' ') + 1);
     }
 
     private Path backUp(String name) {
@@ -138,6 +147,7 @@ class KeyInheritanceTest {
         assertThat(forgotten).isEmptyDirectory();
         start(cluster.shop, cluster.client(), forgotten, Optional.of(Choice.NONE));
         start(forgotten);
+        assertRefusedByTheCluster();
 
         start(data);
         assertThat(pay(1)).isEqualTo(inherited);
@@ -196,7 +206,7 @@ class KeyInheritanceTest {
         CheckpointCertificate checkpoint = new CheckpointCertificate(
                 64, Digest.ZERO, List.of(new Signed<>(new Checkpoint(64, Digest.ZERO, 0), UNCHECKED)));
         Predecessor old = new Predecessor(Digest.ZERO, checkpoint, 0, Digest.ZERO, List.of(), journal);
-        Predicate<Receipt> inherited = new KeyInheritance(Optional.of(old), root, Optional.empty())
+        Predicate<Receipt> inherited = new KeyInheritance(Optional.of(old), root, Optional.empty(), Optional.empty())
                 .inheritedReceipts(data, KeyInheritance.owner(Digest.ZERO, 1), 1);
 
         assertThat(inherited)
@@ -236,7 +246,25 @@ class KeyInheritanceTest {
         assertThatThrownBy(() -> start(restored, client, empty, Optional.empty()))
                 .hasMessageContaining("--earlier-keys none");
         Files.writeString(restored.resolve("client-0/restored"), Instant.now().minus(Duration.ofDays(32)) + "\r\n");
-        start(restored, client, empty, Optional.empty());
+        cluster.close();
+        Replicas replicas = new Replicas();
+        try {
+            replicas.startFour(restored, () -> cluster.services.create().with("agenda", new Agenda().create()));
+            ClientConfig shop = ClientConfig.fromDirectory(restored, 1);
+            start(restored, client, empty, Optional.empty());
+            start(restored, shop, Files.createDirectory(root.resolve("new")), Optional.of(Choice.NONE));
+            String bound = assertRefusedByTheCluster();
+            start(restored, shop, data, Optional.of(Choice.ADOPT));
+            assertThat(pay(2).get("outcome").asText()).isEqualTo("executed");
+
+            replaced = Optional.of(bound);
+            start(restored, shop, root.resolve("new"), Optional.empty());
+            Eventually.holds(
+                    "the new log takes over",
+                    () -> pay(3).get("outcome").asText().equals("executed"));
+        } finally {
+            replicas.stopAll();
+        }
     }
 
     /** A restored cluster has no link to the old one. No replica runs, because no retry may be sent. */

@@ -53,6 +53,7 @@ class TypedGatewayTest {
                         Files.createDirectory(root.resolve("gateway")),
                         Duration.ofDays(1),
                         Optional.empty(),
+                        Optional.empty(),
                         Duration.ofSeconds(50)));
     }
 

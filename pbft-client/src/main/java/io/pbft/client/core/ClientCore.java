@@ -20,6 +20,7 @@ import io.pbft.protocol.message.StateNodes;
 import io.pbft.protocol.message.Status;
 import io.pbft.protocol.message.client.Events;
 import io.pbft.protocol.message.client.FollowRequest;
+import io.pbft.protocol.message.client.LogBinding;
 import io.pbft.protocol.message.client.ReadReply;
 import io.pbft.protocol.message.client.ReadRequest;
 import io.pbft.protocol.message.client.Refusal;
@@ -95,6 +96,11 @@ public final class ClientCore {
      *     a Unix timestamp in milliseconds, and the lower 20 bits are random
      */
     public ClientCore(ClientCoreConfig config, long epoch) {
+        this(config, epoch, 1);
+    }
+
+    /** @param firstNumber the first operation number of each session, which can {@linkplain LogBinding name a log} */
+    public ClientCore(ClientCoreConfig config, long epoch, long firstNumber) {
         this.config = config;
         this.viewEstimator = new ViewEstimator(config.members());
         this.resultBuffers = new ResultBufferBudget(Limits.REPLICAS_MAX, () -> config().bufferedBytesMax());
@@ -102,7 +108,7 @@ public final class ClientCore {
                 config, (int) Math.floorMod(epoch, (long) config.members().idLimit()));
         this.session = new Session(config, replicas, resultBuffers, epoch);
         this.resultFetches = new ResultFetches(this::config, replicas);
-        this.outstanding = new OutstandingOperations(this::config, resultFetches);
+        this.outstanding = new OutstandingOperations(this::config, resultFetches, firstNumber);
         this.sender = new RequestSender(this::config, replicas, viewEstimator, session, outstanding);
         this.batcher = new RequestBatcher(this::config, replicas, session, queue, outstanding, resultBuffers, sender);
         this.replyCollector = new ReplyCollector(

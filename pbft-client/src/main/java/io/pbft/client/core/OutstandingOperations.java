@@ -27,8 +27,10 @@ final class OutstandingOperations {
     /** Requests by first number. Each is retransmitted until all of its operations have an agreed outcome. */
     private final TreeMap<Long, RequestInFlight> requests = new TreeMap<>();
 
+    private final long firstNumber;
+
     /** The number of the next operation. */
-    private long nextNumber = 1;
+    private long nextNumber;
 
     /** Whether requests that were sent under the limits of an earlier era may still be outstanding. */
     private boolean mayExceedNewLimits;
@@ -36,14 +38,16 @@ final class OutstandingOperations {
     /** A clock that stands still during an outage, see {@link #tickWhileReachable}. */
     private long reachableMillis;
 
-    OutstandingOperations(Supplier<ClientCoreConfig> config, ResultFetches fetches) {
+    OutstandingOperations(Supplier<ClientCoreConfig> config, ResultFetches fetches, long firstNumber) {
+        this.firstNumber = firstNumber;
+        this.nextNumber = firstNumber;
         this.config = config;
         this.fetches = fetches;
     }
 
     /** Restarts the numbering. */
     void restartNumbering() {
-        nextNumber = 1;
+        nextNumber = firstNumber;
     }
 
     long nextNumber() {

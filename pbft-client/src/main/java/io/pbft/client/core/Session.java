@@ -4,6 +4,7 @@ import io.pbft.protocol.Outcome;
 import io.pbft.protocol.ReplyLeaf;
 import io.pbft.protocol.ReplyRoot;
 import io.pbft.protocol.message.Signed;
+import io.pbft.protocol.message.client.LogBinding;
 import io.pbft.protocol.message.client.Refusal;
 import io.pbft.protocol.message.client.Reply;
 import java.util.Optional;
@@ -16,6 +17,7 @@ import org.jspecify.annotations.Nullable;
  * probing -> open               the replicas accept the session
  * probing -> ended              the replicas reject the session
  * open    -> ended              an outcome reports that the session has expired or is in the future
+ * open    -> ended              the session of an operation log has exhausted its numbers
  * ended   -> probing or open    the driver starts a new session once nothing is outstanding
  * </pre>
  *
@@ -143,6 +145,9 @@ final class Session {
 
     /** Requests the next session once an ending session has drained. Abandoned operations are dropped, not awaited. */
     void requestNextWhenDrained(OutstandingOperations outstanding, Effects out) {
+        if (endReason.isEmpty() && !resumed && LogBinding.isExhausted(outstanding.nextNumber())) {
+            endReason = Optional.of(Outcome.OUT_OF_WINDOW);
+        }
         if (endReason.isEmpty() || nextSessionRequested || resumed) {
             return;
         }

@@ -8,6 +8,7 @@ import io.pbft.client.testing.TestCluster;
 import io.pbft.crypto.Bytes;
 import io.pbft.protocol.Outcome;
 import io.pbft.protocol.ReplyLeaf;
+import io.pbft.protocol.message.client.LogBinding;
 import io.pbft.protocol.message.client.Refusal;
 import io.pbft.protocol.message.client.Request;
 import java.util.List;
@@ -34,6 +35,19 @@ class SessionTest extends ClientCoreFixture {
         assertThat(asked).isEqualTo(asks(EPOCH + 1));
         assertThat(answerOpening(asked, Outcome.OUT_OF_WINDOW))
                 .contains(new Effect.SendRequest(List.of(0), new Request(0, EPOCH + 1, 1, 1, -1, List.of(OP))));
+    }
+
+    @Test
+    void sessionOfALogEndsBeforeItsNumbersNameADifferentLog() {
+        long last = LogBinding.firstNumber(LogBinding.LOG_MAX) + (1L << 25) - 2;
+        core = new ClientCore(config, EPOCH, last);
+        Request request = onlyRequest(submit(1, OP));
+        assertThat(LogBinding.logOf(request.lastNumber())).isEqualTo(LogBinding.LOG_MAX);
+        assertThat(submit(2, OP)).as("waits for the next session").isEmpty();
+
+        assertThat(answer(request, 0, 1)).endsWith(new Effect.RequestNewSession(Outcome.OUT_OF_WINDOW, 0));
+        assertThat(onlyRequest(step(new Input.SessionStarted(EPOCH + 1))))
+                .isEqualTo(new Request(0, EPOCH + 1, last, last, -1, List.of(OP)));
     }
 
     @Test

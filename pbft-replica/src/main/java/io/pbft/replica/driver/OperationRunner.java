@@ -21,6 +21,7 @@ import io.pbft.protocol.membership.QuotaChange;
 import io.pbft.protocol.membership.ServiceChange;
 import io.pbft.protocol.membership.SettingsChange;
 import io.pbft.protocol.membership.TimerCancellation;
+import io.pbft.protocol.message.client.LogBinding;
 import io.pbft.protocol.repair.KeptState;
 import io.pbft.replica.Operation;
 import io.pbft.replica.Releases;
@@ -551,7 +552,9 @@ final class OperationRunner {
                 query.ownership());
         OperationView view = new OperationView(store, false, new OperationView.EventBudget());
         view.readFrom(state);
-        Input.Result result = runCatching(OperationFailure.Kind.QUERY, query.client(), () -> {
+        // A gateway that needs no binding repeats this query, and its failure would fill the replica's log.
+        Consumer<OperationFailure> listener = query.operation().equals(LogBinding.QUERY) ? _ -> {} : onFailure;
+        Input.Result result = runCatching(OperationFailure.Kind.QUERY, query.client(), listener, () -> {
             requireAvailable(operation);
             return Permissions.enforceOutermost(stateMachine, operation)
                     .query(operation, withTimers(view, query.client()));
@@ -561,6 +564,11 @@ final class OperationRunner {
     }
 
     private Input.Result runCatching(OperationFailure.Kind kind, int client, Supplier<Bytes> application) {
+        return runCatching(kind, client, onFailure, application);
+    }
+
+    private Input.Result runCatching(
+            OperationFailure.Kind kind, int client, Consumer<OperationFailure> listener, Supplier<Bytes> application) {
         CallWork.ofThisThread().setHasBudget(settings.isActive(Feature.BATCH_BUDGET));
         try {
             Bytes result = OperationView.requireResultWithinLimit(
@@ -574,7 +582,7 @@ final class OperationRunner {
             String text = FailureText.describe(e);
             // A storage failure is not an application error. It halts the replica when the view ends.
             if (!(e instanceof StorageFailure)) {
-                onFailure.accept(new OperationFailure(kind, seq, client, e));
+                listener.accept(new OperationFailure(kind, seq, client, e));
             }
             return new Input.Result(Outcome.FAILED, Bytes.utf8(text));
         }

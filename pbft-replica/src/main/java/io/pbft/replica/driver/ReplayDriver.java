@@ -164,7 +164,7 @@ public final class ReplayDriver {
     /**
      * Pairs each reply with the writes of its call. Replies are in the order of the calls, with three exceptions. The
      * quota changes at the start of a batch are calls without a reply. A rejected operation has a reply but no call. So
-     * does an administrative operation that the core executes itself, but those replies come last and do not shift the
+     * does an operation that the core executes or refuses itself, but those replies come last and do not shift the
      * others.
      */
     private void collectDetails(List<Effect.UnsignedReply> replies) {

@@ -95,7 +95,10 @@ public enum Feature {
     CHECKED_RANGES(Release.V0_11),
 
     /** A migration or conversion leaves a gap in the event log, at which the watches of its service end. */
-    MIGRATION_GAPS(Release.V0_11);
+    MIGRATION_GAPS(Release.V0_11),
+
+    /** A client is bound to one operation log, and replicas refuse the operations of its other logs. */
+    LOG_BINDINGS(Release.V0_11);
 
     private final Release release;
 

@@ -11,10 +11,12 @@ import io.pbft.client.Reply;
 import io.pbft.crypto.Bytes;
 import io.pbft.protocol.Outcome;
 import io.pbft.protocol.membership.ServiceCondition;
+import io.pbft.protocol.message.client.LogBinding;
 import io.pbft.protocol.service.Rejection;
 import io.pbft.protocol.service.TypedOperations;
 import io.pbft.support.text.Json;
 import java.util.Optional;
+import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 
 /**
@@ -89,8 +91,10 @@ public record Answer(Kind kind, String error, Optional<Reply> reply) {
         String message = String.valueOf(failure.getMessage());
         if (failure instanceof OperationFailedException failed) {
             Answer answer = failed.receipt().map(Answer::of).orElseGet(() -> new Answer(Kind.FAILED, message));
-            // A suspended service has not seen the operation, so the caller may repeat it with the same key.
-            return failed.code().equals(Optional.of(ServiceCondition.SUSPENDED_CODE))
+            // No service has seen these operations, so the caller may repeat them with the same key.
+            return failed.code()
+                            .filter(Set.of(ServiceCondition.SUSPENDED_CODE, LogBinding.WRONG_LOG_CODE)::contains)
+                            .isPresent()
                     ? new Answer(Kind.REJECTED, answer.error, answer.reply)
                     : answer;
         }

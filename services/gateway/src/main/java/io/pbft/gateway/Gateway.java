@@ -60,6 +60,7 @@ public final class Gateway implements AutoCloseable {
             Path data,
             Duration keyRetention,
             Optional<KeyInheritance.Choice> earlierKeys,
+            Optional<String> replacedLog,
             Duration requestTimeout) {}
 
     /** These threads compute TLS handshakes and serve the monitoring routes. {@link ConnectionTasks} bounds the queue. */
@@ -107,7 +108,8 @@ public final class Gateway implements AutoCloseable {
                 new KeyInheritance(
                         predecessor,
                         settings.configFile().resolveSibling("client-" + config.clientId()),
-                        settings.earlierKeys()),
+                        settings.earlierKeys(),
+                        settings.replacedLog()),
                 settings.data(),
                 settings.keyRetention(),
                 keysMax,
@@ -168,7 +170,7 @@ public final class Gateway implements AutoCloseable {
         return routes.idle().isDone();
     }
 
-    /** Returns a future that fails if the gateway can no longer store keys, or its client has stopped. */
+    /** Returns a future that fails if the gateway can no longer store keys, its log is refused, or its client has stopped. */
     public CompletableFuture<Void> failure() {
         return operations.failure();
     }

@@ -22,8 +22,13 @@ import java.util.function.Predicate;
  * @param predecessor the cluster that the current cluster continues, if the genesis is available and names one
  * @param clientDirectory the directory of the gateway's client, in which a restore leaves its date
  * @param choice the value of {@code --earlier-keys}
+ * @param replacedLog the value of {@code --replace-log}
  */
-public record KeyInheritance(Optional<Predecessor> predecessor, Path clientDirectory, Optional<Choice> choice) {
+public record KeyInheritance(
+        Optional<Predecessor> predecessor,
+        Path clientDirectory,
+        Optional<Choice> choice,
+        Optional<String> replacedLog) {
     public enum Choice {
         ADOPT,
         NONE

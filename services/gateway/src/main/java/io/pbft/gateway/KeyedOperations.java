@@ -12,6 +12,7 @@ import io.pbft.crypto.Digest;
 import io.pbft.protocol.message.client.Request;
 import io.pbft.protocol.wire.WireReader;
 import io.pbft.protocol.wire.WireWriter;
+import io.pbft.support.CliException;
 import io.pbft.transport.DaemonThreads;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -26,7 +27,6 @@ import java.util.Objects;
 import java.util.Optional;
 import java.util.TreeMap;
 import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.ExecutionException;
 import java.util.function.LongSupplier;
 import java.util.function.Predicate;
 import java.util.function.Supplier;
@@ -120,16 +120,20 @@ public final class KeyedOperations implements AutoCloseable {
 
     /** Connects one client to the log. */
     private final class ClientLog implements OperationLog {
-        private final Runnable beforeSync;
+        private final Supplier<CompletableFuture<?>> beforeSync;
 
-        ClientLog(Runnable beforeSync) {
+        ClientLog(Supplier<CompletableFuture<?>> beforeSync) {
             this.beforeSync = beforeSync;
         }
 
         @Override
         public CompletableFuture<?> sync() {
-            beforeSync.run();
-            return log.sync();
+            return beforeSync.get().thenCompose(_ -> log.sync());
+        }
+
+        @Override
+        public long id() {
+            return claim.id;
         }
 
         @Override
@@ -147,7 +151,14 @@ public final class KeyedOperations implements AutoCloseable {
     /** The request that {@link #client} is about to send, with its keys. Confined to that client's thread. */
     private final IdentityHashMap<Request, List<Pending>> unlogged = new IdentityHashMap<>();
 
+    /**
+     * Completes once the requests of the previous process have outcomes. New requests wait for it, because the first one
+     * binds the log. A takeover could follow, and would not stop the requests of release 0.10.0, which name no log.
+     */
+    private final CompletableFuture<Void> recovered = new CompletableFuture<>();
+
     private final SegmentLog log;
+    private final LogClaim claim;
     private final PbftClient client;
     private final Thread recovery;
     private boolean closing;
@@ -168,14 +179,15 @@ public final class KeyedOperations implements AutoCloseable {
             return owner;
         };
         this.log = new SegmentLog(directory, firstOwner, retention, clock, (record, at) -> load(config, record, at));
-        if (!log.owner().equals(owner)) {
-            try {
+        try {
+            if (!log.owner().equals(owner)) {
                 inherit(clusterId, inheritance.inheritedReceipts(directory, log.owner(), config.clientId()));
                 log.changeOwner(owner);
-            } catch (RuntimeException e) {
-                log.close();
-                throw e;
             }
+            this.claim = new LogClaim(directory, inheritance.replacedLog());
+        } catch (RuntimeException e) {
+            log.close();
+            throw e;
         }
         Map<Long, Map<Long, Pending>> unfinished = new TreeMap<>();
         for (Pending sent : pending.values()) {
@@ -184,11 +196,13 @@ public final class KeyedOperations implements AutoCloseable {
                     .put(sent.number, sent);
         }
         this.client = PbftClient.connectLogged(config, new ClientLog(this::logRequests));
-        this.recovery = DaemonThreads.create("gateway-recovery", () -> recover(config, unfinished));
-        if (!unfinished.isEmpty()) {
+        this.recovery = DaemonThreads.create("gateway-recovery", () -> maintainBinding(config, unfinished));
+        if (unfinished.isEmpty()) {
+            recovered.complete(null);
+        } else {
             LOG.info("Resuming {} operations that had no outcome when the gateway stopped", pending.size());
-            recovery.start();
         }
+        recovery.start();
     }
 
     private void load(ClientConfig config, Bytes record, long position) {
@@ -282,21 +296,35 @@ public final class KeyedOperations implements AutoCloseable {
         return out;
     }
 
+    private void maintainBinding(ClientConfig config, Map<Long, Map<Long, Pending>> unfinished) {
+        try {
+            claim.maintain(client, config.clientId(), () -> recover(config, unfinished));
+        } catch (InterruptedException e) {
+            LOG.debug("The next start resumes any remaining operations", e);
+        } catch (CliException refusal) {
+            log.abort(refusal);
+        } catch (RuntimeException | Error e) {
+            abort(e);
+        }
+    }
+
     /** Resubmits the requests in their original order, so that none acknowledges a result that is still needed. */
     private void recover(ClientConfig config, Map<Long, Map<Long, Pending>> requests) {
-        try (PbftClient resumed = PbftClient.connectLogged(config, new ClientLog(() -> {}))) {
+        if (recovered.isDone()) {
+            return;
+        }
+        try (PbftClient resumed =
+                PbftClient.connectLogged(config, new ClientLog(() -> CompletableFuture.completedFuture(null)))) {
             for (Map<Long, Pending> entries : requests.values()) {
                 LoggedRequest logged = entries.values().iterator().next().sentIn;
                 resumed.resubmit(Objects.requireNonNull(logged).request(), entries);
                 for (Pending entry : entries.values()) {
-                    entry.answer.get();
+                    PbftClient.await(entry.answer);
                 }
             }
-        } catch (InterruptedException | ExecutionException e) {
-            LOG.debug("The next start resumes the remaining operations", e);
-        } catch (RuntimeException | Error e) {
-            abort(e);
         }
+        requests.clear();
+        recovered.complete(null);
     }
 
     /** Ends the gateway after an internal error. Its next start learns the outstanding outcomes, as after a crash. */
@@ -307,6 +335,10 @@ public final class KeyedOperations implements AutoCloseable {
     /** Returns the client, which also serves the calls that have no key. */
     public PbftClient client() {
         return client;
+    }
+
+    boolean isLogAccepted() {
+        return claim.isAccepted();
     }
 
     synchronized int keyCount() {
@@ -321,7 +353,7 @@ public final class KeyedOperations implements AutoCloseable {
         return keysMax;
     }
 
-    /** Returns a future that fails if the log cannot be written or a client has stopped. */
+    /** Returns a future that fails if the log cannot be written or is refused, or if a client has stopped. */
     public CompletableFuture<Void> failure() {
         return log.failure();
     }
@@ -396,12 +428,13 @@ public final class KeyedOperations implements AutoCloseable {
         }
     }
 
-    private synchronized void logRequests() {
+    private synchronized CompletableFuture<?> logRequests() {
         unlogged.forEach((request, entries) -> {
             LoggedRequest logged = new LoggedRequest(log.append(requestRecord(request, entries)), request);
             entries.forEach(entry -> entry.sentIn = logged);
         });
         unlogged.clear();
+        return recovered;
     }
 
     /** Logs an outcome, and returns the answer that this request and all retries receive. */

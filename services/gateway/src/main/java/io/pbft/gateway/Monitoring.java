@@ -18,8 +18,10 @@ final class Monitoring {
 
     private final PrometheusMeterRegistry registry = new PrometheusMeterRegistry(PrometheusConfig.DEFAULT);
     private final PbftClient client;
+    private final KeyedOperations operations;
 
     Monitoring(KeyedOperations operations) {
+        this.operations = operations;
         client = operations.client();
         addGauge("connected.replicas", this::connectedReplicas, "Replicas that the gateway is connected to");
         addGauge("keys", operations::keyCount, "Stored idempotency keys");
@@ -50,10 +52,12 @@ final class Monitoring {
             exchange.send(200, "text/plain; version=0.0.4; charset=utf-8", registry.scrape());
         } else if (path.equals(LIVE)) {
             exchange.send(200, TEXT, "live\n");
-        } else if (connectedReplicas() >= client.cluster().quorum().quorum()) {
-            exchange.send(200, TEXT, "ready\n");
-        } else {
+        } else if (connectedReplicas() < client.cluster().quorum().quorum()) {
             exchange.send(503, TEXT, "not ready: the gateway is not connected to a quorum of replicas\n");
+        } else if (!operations.isLogAccepted()) {
+            exchange.send(503, TEXT, "not ready: the cluster has not accepted the gateway's log yet\n");
+        } else {
+            exchange.send(200, TEXT, "ready\n");
         }
     }
 }

@@ -94,6 +94,7 @@ public final class SegmentLog implements AutoCloseable {
                     .forEach(name -> segments.put(Long.valueOf(name.substring(0, 18)), 0L));
             if (segments.isEmpty()) {
                 owner = firstOwner.get();
+                LogClaim.discardId(directory);
                 createSegment(0);
             }
             FailedWrites.discard(file(segments.lastKey()));

@@ -7,6 +7,7 @@ import io.pbft.client.ClientConfig;
 import io.pbft.client.PbftClient;
 import io.pbft.crypto.Bytes;
 import io.pbft.gateway.testing.Caller;
+import io.pbft.gateway.testing.SharedLog;
 import io.pbft.gateway.testing.ShopServices;
 import io.pbft.protocol.ProtocolParameters;
 import io.pbft.protocol.Rights;
@@ -85,8 +86,9 @@ abstract class GatewayFixture {
                 new Access(LOOPBACK, Optional.empty(), TOKEN, List.of("shop.example")),
                 new Gateway.Settings(
                         cluster.directory().resolve("cluster.json"),
-                        data,
+                        SharedLog.in(data, config),
                         Duration.ofDays(1),
+                        Optional.empty(),
                         Optional.empty(),
                         requestTimeout),
                 buffers);

@@ -9,6 +9,7 @@ import io.pbft.client.PbftClient;
 import io.pbft.client.Reply;
 import io.pbft.crypto.Bytes;
 import io.pbft.gateway.testing.Caller;
+import io.pbft.gateway.testing.SharedLog;
 import io.pbft.protocol.message.client.Request;
 import io.pbft.replica.server.NewCluster;
 import java.io.IOException;
@@ -30,13 +31,17 @@ import org.junit.jupiter.params.provider.CsvSource;
 /** Checks that an operation with an idempotency key executes once. */
 class KeyedOperationsTest extends GatewayFixture {
     private static final KeyInheritance FIRST_CLUSTER =
-            new KeyInheritance(Optional.empty(), Path.of("no-client"), Optional.empty());
+            new KeyInheritance(Optional.empty(), Path.of("no-client"), Optional.empty(), Optional.empty());
+
+    private static KeyedOperations openKeys(
+            ClientConfig config, Path directory, Duration retention, int keysMax, LongSupplier clock) {
+        return new KeyedOperations(config, FIRST_CLUSTER, SharedLog.in(directory, config), retention, keysMax, clock);
+    }
 
     @Test
     void quotedAndBareKeyAreTheSameKey() throws IOException {
         // Release 0.5.0 stored each form as it arrived, and may have executed both.
-        try (KeyedOperations keys =
-                new KeyedOperations(client(), FIRST_CLUSTER, data, PATIENT, 10, System::currentTimeMillis)) {
+        try (KeyedOperations keys = openKeys(client(), data, PATIENT, 10, System::currentTimeMillis)) {
             keys.submit(List.of("\"old\""), counted("101")).join();
             keys.submit(List.of("\"both\""), counted("102")).join();
             keys.submit(List.of("both"), counted("102")).join();
@@ -131,7 +136,7 @@ class KeyedOperationsTest extends GatewayFixture {
     @CsvSource({"SUSPENDED_BY_REPAIR, 503", "INDEX_BUILDING, 422"})
     void temporaryRejectionReleasesItsKey(String code, int status) {
         String name = '"' + code + '"';
-        try (KeyedOperations keys = new KeyedOperations(client(), FIRST_CLUSTER, data, PATIENT, 10, () -> 0)) {
+        try (KeyedOperations keys = openKeys(client(), data, PATIENT, 10, () -> 0)) {
             Answer answer = keys.submit(List.of(name), counted(name)).join();
             assertThat(answer.kind().status).isEqualTo(status);
             assertThat(answer.code()).contains(code);
@@ -145,7 +150,7 @@ class KeyedOperationsTest extends GatewayFixture {
         NewCluster.local(4).in(stopped);
         ClientConfig config = ClientConfig.fromDirectory(stopped, 0).withDeadline(Duration.ofMillis(20));
         // Over HTTP, a pause of the JVM could end the request before the deadline is noticed.
-        try (KeyedOperations keys = new KeyedOperations(config, FIRST_CLUSTER, data, PATIENT, 10, () -> 0)) {
+        try (KeyedOperations keys = openKeys(config, data, PATIENT, 10, () -> 0)) {
             assertThat(keys.submit(List.of("a"), counted("1")).join().kind()).isEqualTo(Answer.Kind.REJECTED);
             assertThat(keys.submit(List.of("a"), counted("2")).join().kind()).isEqualTo(Answer.Kind.REJECTED);
         }
@@ -155,8 +160,7 @@ class KeyedOperationsTest extends GatewayFixture {
     void fullStoreRefusesNewKeysUntilOldOnesExpire() {
         AtomicLong clock = new AtomicLong(1_800_000_000_000L);
         Bytes operation = Payloads.prefix("count").concat(Bytes.utf8("\"expiring\""));
-        try (KeyedOperations keys =
-                new KeyedOperations(client(), FIRST_CLUSTER, data, Duration.ofMinutes(8), 2, clock::get)) {
+        try (KeyedOperations keys = openKeys(client(), data, Duration.ofMinutes(8), 2, clock::get)) {
             Answer first = keys.submit(List.of("a"), operation).join();
             clock.addAndGet(Duration.ofMinutes(2).toMillis());
             Answer second = keys.submit(List.of("b"), operation).join();
@@ -174,7 +178,7 @@ class KeyedOperationsTest extends GatewayFixture {
     }
 
     private static void assertRetriesExecuteOnce(Path directory, List<String> names) {
-        try (KeyedOperations keys = new KeyedOperations(client(), FIRST_CLUSTER, directory, PATIENT, 10, () -> 0)) {
+        try (KeyedOperations keys = openKeys(client(), directory, PATIENT, 10, () -> 0)) {
             for (String name : names) {
                 Answer answer = keys.submit(List.of(name), counted(name)).join();
                 assertThat(answer.kind()).as(name).isEqualTo(Answer.Kind.EXECUTED);
@@ -204,7 +208,7 @@ class KeyedOperationsTest extends GatewayFixture {
                 }
                 return 0;
             };
-            try (KeyedOperations keys = new KeyedOperations(config, FIRST_CLUSTER, directory, PATIENT, 10, clock)) {
+            try (KeyedOperations keys = openKeys(config, directory, PATIENT, 10, clock)) {
                 remaining.set(writes);
                 // The operations share a request, because they wait for the connection.
                 List<CompletableFuture<Answer>> answers = names.stream()
@@ -229,7 +233,7 @@ class KeyedOperationsTest extends GatewayFixture {
         };
         ClientConfig config = client();
         CompletableFuture<Void> failure;
-        try (KeyedOperations keys = new KeyedOperations(config, FIRST_CLUSTER, data, PATIENT, 10, () -> 0)) {
+        try (KeyedOperations keys = openKeys(config, data, PATIENT, 10, () -> 0)) {
             failure = keys.failure();
             keys.client().call(counted("[stopped]"));
             SERVICES.gate = new CompletableFuture<>();

@@ -7,6 +7,7 @@ import io.pbft.simulator.ClientLoadScenario;
 import io.pbft.simulator.ConfirmationDelay;
 import io.pbft.simulator.JarChangeScenario;
 import io.pbft.simulator.LedgerBudgetScenario;
+import io.pbft.simulator.LogBindingScenario;
 import io.pbft.simulator.NodeFault;
 import io.pbft.simulator.OutcomeScenario;
 import io.pbft.simulator.OverloadScenario;
@@ -54,6 +55,7 @@ public final class BugSearch implements LongFunction<String> {
     private final boolean rejoin;
     private final boolean clientLoad;
     private final boolean overload;
+    private final boolean binding;
     private final AttackPlan attack;
     private final int attackSeconds;
     private final Pattern aim;
@@ -70,7 +72,7 @@ public final class BugSearch implements LongFunction<String> {
      *     {@code exclusion} selects {@link ConfirmationDelay}, {@code jar-change} selects {@link JarChangeScenario},
      *     {@code pause} selects {@link PauseScenario}, {@code hold} selects {@link HeldTimerScenario},
      *     {@code rejoin} selects {@link RejoinScenario}, {@code client-load} selects {@link ClientLoadScenario},
-     *     {@code overload} selects {@link OverloadScenario}, and
+     *     {@code overload} selects {@link OverloadScenario}, {@code binding} selects {@link LogBindingScenario}, and
      *     {@code attack} runs the {@link AttackPlan} after it, for the seconds after that or ten minutes
      * @param aim a regular expression; runs whose command line does not match it are skipped
      */
@@ -92,6 +94,7 @@ public final class BugSearch implements LongFunction<String> {
         rejoin = words.remove("rejoin");
         clientLoad = words.remove("client-load");
         overload = words.remove("overload");
+        binding = words.remove("binding");
         if ((rollout || timers) && !words.contains("--organizations")) {
             // A campaign does not vary the level of a user's service either.
             words.addAll(List.of("--feature-level", Integer.toString(FeatureLevel.NEWEST)));
@@ -141,6 +144,9 @@ public final class BugSearch implements LongFunction<String> {
         }
         if (overload) {
             return OverloadScenario.firstViolation(seed);
+        }
+        if (binding) {
+            return LogBindingScenario.firstViolation(seed);
         }
         if (pause) {
             return PauseScenario.firstViolation(seed);

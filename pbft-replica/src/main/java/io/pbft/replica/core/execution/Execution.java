@@ -7,6 +7,7 @@ import io.pbft.crypto.PublicKey;
 import io.pbft.protocol.Administrators;
 import io.pbft.protocol.Emitted;
 import io.pbft.protocol.Outcome;
+import io.pbft.protocol.Rights;
 import io.pbft.protocol.ledger.FiredTimer;
 import io.pbft.protocol.membership.AdminOperation;
 import io.pbft.protocol.membership.AdminResult;
@@ -27,6 +28,7 @@ import io.pbft.replica.core.ResultBudget;
 import io.pbft.replica.core.admin.AdminOutcome;
 import io.pbft.replica.core.admin.Registry;
 import io.pbft.replica.core.replicated.ClientTable;
+import io.pbft.replica.core.replicated.LogBindings;
 import io.pbft.replica.core.replicated.StoredSettings;
 import io.pbft.replica.core.replicated.SystemEntry;
 import io.pbft.replica.core.state.DivergenceRecovery;
@@ -79,6 +81,9 @@ public final class Execution {
 
     /** The running batch's operations that the registry executes, in order. */
     private final List<RegistryCall> runByRegistry = new ArrayList<>();
+
+    /** The running batch's operations that have bound a log or were refused because of their log, in order. */
+    private final List<LogCall> decidedByLog = new ArrayList<>();
 
     private int quotaCallCount;
     private long executedOperations;
@@ -278,6 +283,7 @@ public final class Execution {
         quotaCallCount = calls.size();
         runByStateMachine.clear();
         runByRegistry.clear();
+        decidedByLog.clear();
         for (int position = 0; position < planned.size(); position++) {
             ClientTable.PlannedOperation operation = planned.get(position);
             Effect.OperationCall call = operation.rejection() == null ? route(seq, operation) : null;
@@ -293,11 +299,19 @@ public final class Execution {
         return request.client() >= Administrators.FIRST_ID;
     }
 
-    /** Returns the call that the application executes, or adds the operation to {@link #runByRegistry} and returns null. */
+    /** Returns the call that the application executes, or null if the core itself produces the outcome. */
     private Effect.@Nullable OperationCall route(long seq, ClientTable.PlannedOperation planned) {
         int client = planned.request().client();
         if (!isAdminRequest(planned.request())) {
-            return new Effect.OperationCall(client, planned.operation(), registry.permissions(client));
+            Rights rights = registry.permissions(client);
+            Optional<LogBindings.Verdict> verdict = state.clientTable.logs.appliesTo(rights)
+                    ? state.clientTable.logs.apply(client, planned.number(), planned.operation())
+                    : Optional.empty();
+            if (verdict.isEmpty()) {
+                return new Effect.OperationCall(client, planned.operation(), rights);
+            }
+            decidedByLog.add(new LogCall(planned, verdict.get()));
+            return null;
         }
         Optional<AdminOperation> decoded = Registry.decode(planned.operation());
         AdminOperation.ForApplication admitted = decoded.flatMap(
@@ -314,6 +328,8 @@ public final class Execution {
 
     /** @param operation is empty for the probe of a session, which changes nothing */
     private record RegistryCall(ClientTable.PlannedOperation planned, Optional<AdminOperation> operation) {}
+
+    private record LogCall(ClientTable.PlannedOperation planned, LogBindings.Verdict verdict) {}
 
     /**
      * Returns whether a null request counts as progress, which restarts the timer that leads to a view change.
@@ -402,6 +418,15 @@ public final class Execution {
         }
         InvariantViolation.check(
                 next == results.size(), "the number of results differs from the number of executed operations");
+        for (LogCall decided : decidedByLog) {
+            ClientTable.CachedReply reply = newCachedReply(
+                    done.seq(),
+                    decided.planned(),
+                    decided.verdict().outcome(),
+                    decided.verdict().result());
+            state.clientTable.cacheReply(decided.planned(), reply);
+            unsignedReplies.add(replies.buildReply(decided.planned(), reply));
+        }
         registry.setFeatureLevel(executed.featureLevel());
         // The registry's operations run last. The driver has checked the other results against the result budget as it
         // was at the start of the batch. If an administrative result were cached first, it could take space that the
@@ -409,7 +434,7 @@ public final class Execution {
         for (RegistryCall admin : runByRegistry) {
             unsignedReplies.add(replies.buildReply(admin.planned(), executeAdminOperation(done.seq(), admin)));
         }
-        return next + runByRegistry.size();
+        return next + decidedByLog.size() + runByRegistry.size();
     }
 
     /** Removes the batch's requests from the queue unless they were deferred, and returns whether it removed any. */

@@ -8,6 +8,7 @@ import io.pbft.protocol.Outcome;
 import io.pbft.protocol.Rights;
 import io.pbft.protocol.membership.AdminOperation;
 import io.pbft.protocol.message.CheckpointCertificate;
+import io.pbft.protocol.message.client.LogBinding;
 import io.pbft.protocol.message.client.ReadReply;
 import io.pbft.protocol.message.client.ReadRequest;
 import io.pbft.replica.core.Effect;
@@ -86,9 +87,12 @@ public final class ReadHandler {
             state.countIgnored(IgnoreReason.READ_FROM_ADMINISTRATOR);
             return;
         }
-        Bytes result = registry.reconfiguration().eraStatus().encode();
+        reply(administrator, request, registry.reconfiguration().eraStatus().encode(), out);
+    }
+
+    private void reply(NodeId reader, ReadRequest request, Bytes result, Effects out) {
         out.add(new Effect.Send(
-                administrator,
+                reader,
                 new ReadReply(
                         request.nonce(),
                         state.lastExecuted(),
@@ -118,6 +122,15 @@ public final class ReadHandler {
         // The client may have been revoked while the read was waiting.
         if (!registry.maySendRequests(reader)) {
             state.countIgnored(IgnoreReason.READ_FROM_INACTIVE_CLIENT);
+            return;
+        }
+        if (request.operation().equals(LogBinding.QUERY)
+                && state.clientTable.logs.appliesTo(registry.permissions(reader))) {
+            reply(
+                    NodeId.client(reader),
+                    request,
+                    state.clientTable.logs.of(reader).encode(),
+                    out);
             return;
         }
         out.add(new Effect.RunQuery(

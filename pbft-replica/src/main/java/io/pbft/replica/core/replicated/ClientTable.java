@@ -152,6 +152,7 @@ public final class ClientTable {
     }
 
     public final DeferredOperations deferred = new DeferredOperations(this);
+    public final LogBindings logs = new LogBindings();
 
     private ExecutionParameters executionParameters;
     private boolean settlesProbes;
@@ -179,6 +180,7 @@ public final class ClientTable {
 
     /** Sets the feature level of the executed state, and returns whether that changes which requests are settled. */
     public boolean setFeatureLevel(int level) {
+        logs.isActive = Feature.LOG_BINDINGS.isActiveAt(level);
         boolean before = settlesProbes;
         settlesProbes = Feature.SETTLED_PROBES.isActiveAt(level);
         return settlesProbes != before;
@@ -442,8 +444,9 @@ public final class ClientTable {
         }
     }
 
-    /** Permanently evicts all sessions of {@code client}, which must have no running operation. */
+    /** Permanently evicts all sessions and the binding of {@code client}, which must have no running operation. */
     public void evictClient(int client) {
+        logs.remove(client);
         ClientSessions sessions = clients.get(client);
         if (sessions != null) {
             List.copyOf(sessions.byEpoch.keySet()).forEach(epoch -> evictSession(client, sessions, epoch));
@@ -559,6 +562,7 @@ public final class ClientTable {
         for (SessionKey key : changedSessions) {
             drainSessionChanges(key, changes);
         }
+        logs.drainChanges(changes);
         evictedSessions.clear();
         clientsWithRaisedFloor.clear();
         changedSessions.clear();
@@ -591,6 +595,7 @@ public final class ClientTable {
 
     /** Replaces the table with the contents of a checkpoint. Unrelated entries are skipped. */
     public void load(List<StateView.Entry> entries) {
+        logs.load(entries);
         clients.clear();
         resultUsage.clear();
         changedSessions.clear();

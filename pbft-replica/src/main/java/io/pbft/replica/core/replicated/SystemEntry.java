@@ -64,7 +64,10 @@ public enum SystemEntry {
      * outcome covers this digest, so a replica that loads the state needs the entry to compute the same digests as its
      * peers.
      */
-    LAST_OUTCOME(Keys.only("M"), Release.V0_7, Successor.DROPPED);
+    LAST_OUTCOME(Keys.only("M"), Release.V0_7, Successor.DROPPED),
+
+    /** A new cluster keeps the bindings, because retries of the old cluster's operations can still arrive. */
+    LOG_BINDING(Keys.startingWith("OL"), Release.V0_11, Successor.COPIED_ALSO_BY_RESTORE);
 
     /** The treatment of an entry when a new cluster continues from a backup. */
     public enum Successor {
