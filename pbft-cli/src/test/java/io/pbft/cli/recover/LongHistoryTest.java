@@ -287,7 +287,12 @@ class LongHistoryTest {
                 ClientConfig.of(last, 0, key("client")).withDeadline(timeout),
                 new Access(new InetSocketAddress("127.0.0.1", 0), Optional.empty(), TestToken.TOKEN, List.of()),
                 new Gateway.Settings(
-                        directory.resolve("cluster.json"), directory, Duration.ofDays(1), Optional.empty(), TIMEOUT));
+                        directory.resolve("cluster.json"),
+                        directory,
+                        Duration.ofDays(1),
+                        Optional.empty(),
+                        Optional.empty(),
+                        TIMEOUT));
     }
 
     private static HttpResponse<String> getPage(Gateway gateway, long fromEra) {
