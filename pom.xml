@@ -68,7 +68,7 @@
     <fixtures.assembler>none</fixtures.assembler>
     <fixtures.replica>none</fixtures.replica>
     <fixtures.gateway>none</fixtures.gateway>
-    <!-- The profiles "release" and "central" attach sources and Javadoc earlier, so that they can be signed. -->
+    <!-- The profiles "release" and "central" attach Javadoc earlier, so that it can be signed. -->
     <attach.phase>install</attach.phase>
     <!-- Only the libraries are published. Every other module overrides this. -->
     <maven.deploy.skip>false</maven.deploy.skip>
@@ -383,13 +383,17 @@
       </plugin>
       <plugin>
         <groupId>org.apache.maven.plugins</groupId>
-        <artifactId>maven-source-plugin</artifactId>
-        <version>3.5.0</version>
+        <artifactId>maven-jar-plugin</artifactId>
         <executions>
+          <!-- pbft.jar contains the libraries' sources. The source plugin would add downloads to the launcher's first build. -->
           <execution>
             <id>attach-sources</id>
-            <phase>${attach.phase}</phase>
-            <goals><goal>jar-no-fork</goal></goals>
+            <goals><goal>jar</goal></goals>
+            <configuration>
+              <classesDirectory>${project.build.sourceDirectory}</classesDirectory>
+              <classifier>sources</classifier>
+              <skipIfEmpty>true</skipIfEmpty>
+            </configuration>
           </execution>
         </executions>
       </plugin>
@@ -603,7 +607,7 @@
         </plugins>
       </build>
     </profile>
-    <!-- "mvn package -Prelease" attaches sources to every jar, and Javadoc to the libraries. -->
+    <!-- "mvn package -Prelease" attaches Javadoc to the libraries. -->
     <profile>
       <id>release</id>
       <properties>

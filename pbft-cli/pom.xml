@@ -18,6 +18,7 @@
     <fixtures.gateway>services/gateway/src/fixtures/java</fixtures.gateway>
     <fixtures.assembler>services/guest/src/fixtures/java</fixtures.assembler>
     <maven.deploy.skip>true</maven.deploy.skip>
+    <starter.omitted>pbft-audit,pbft-etcd,pbft-gateway,pbft-guest,pbft-support,pbft-zookeeper</starter.omitted>
   </properties>
 
   <dependencies>
@@ -78,7 +79,7 @@
           </execution>
         </executions>
       </plugin>
-      <!-- "pbft service new" writes these jars and POMs into each project. -->
+      <!-- "pbft service new" writes these jars, POMs and sources into each project. -->
       <plugin>
         <groupId>org.apache.maven.plugins</groupId>
         <artifactId>maven-dependency-plugin</artifactId>
@@ -96,8 +97,22 @@
                 <item><groupId>io.pbft</groupId><artifactId>pbft-parent</artifactId><version>${project.version}</version><type>pom</type></item>
               </artifactItems>
               <includeGroupIds>io.pbft</includeGroupIds>
-              <excludeArtifactIds>pbft-audit,pbft-etcd,pbft-gateway,pbft-guest,pbft-support,pbft-zookeeper</excludeArtifactIds>
+              <excludeArtifactIds>${starter.omitted}</excludeArtifactIds>
               <copyPom>true</copyPom>
+            </configuration>
+          </execution>
+          <execution>
+            <id>starter-sources</id>
+            <phase>prepare-package</phase>
+            <goals><goal>copy-dependencies</goal></goals>
+            <configuration>
+              <outputDirectory>${project.build.outputDirectory}/META-INF/starter</outputDirectory>
+              <overWriteReleases>true</overWriteReleases>
+              <overWriteSnapshots>true</overWriteSnapshots>
+              <includeGroupIds>io.pbft</includeGroupIds>
+              <excludeArtifactIds>${starter.omitted}</excludeArtifactIds>
+              <classifier>sources</classifier>
+              <failOnMissingClassifierArtifact>true</failOnMissingClassifierArtifact>
             </configuration>
           </execution>
         </executions>

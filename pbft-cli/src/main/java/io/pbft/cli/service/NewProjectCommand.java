@@ -32,11 +32,14 @@ import picocli.CommandLine.Spec;
         name = "new",
         description = {
             "Create a Maven project with a small service and its tests.",
-            "Its directory lib is a Maven repository with the libraries of this release."
+            "Its directory pbft-repository holds the libraries of this release and their sources."
                     + " The command changes nothing if one of the project's files exists."
         },
         footer = {"Examples:", "  pbft service new notes", "  pbft service new bank . --package com.acme.bank"})
 public final class NewProjectCommand implements Callable<Integer> {
+    /** Many ignore rules exclude a directory named lib, and Git cannot exempt a file within an ignored directory. */
+    private static final String REPOSITORY = "pbft-repository/";
+
     @Spec
     private CommandSpec spec;
 
@@ -69,7 +72,7 @@ public final class NewProjectCommand implements Callable<Integer> {
             files.put(root.resolve(file.getKey()), out -> out.write(content));
         }
         Map<String, byte[]> libraries = StarterLibraries.byPath(version());
-        libraries.forEach((path, content) -> files.put(root.resolve("lib").resolve(path), out -> out.write(content)));
+        libraries.forEach((path, content) -> files.put(root.resolve(REPOSITORY + path), out -> out.write(content)));
         files.keySet().forEach(NewProjectCommand::requireFree);
         for (Map.Entry<Path, DurableFiles.Content> file : files.entrySet()) {
             DurableFiles.createDirectories(
@@ -115,6 +118,7 @@ public final class NewProjectCommand implements Callable<Integer> {
         return Map.ofEntries(
                 Map.entry("pom.xml", "pom.xml"),
                 Map.entry(".gitignore", "gitignore"),
+                Map.entry(REPOSITORY + ".gitignore", "repository-gitignore"),
                 Map.entry(".mvn/maven.config", "maven.config"),
                 Map.entry("src/test/resources/logback-test.xml", "logback"),
                 Map.entry("src/main/java/" + folder + classPrefix() + "Api.java", "api"),

@@ -14,7 +14,7 @@ import java.util.regex.Pattern;
 import java.util.zip.ZipEntry;
 import java.util.zip.ZipFile;
 
-/** Arranges the jars and POMs that the build has embedded in {@code pbft.jar} as a Maven repository. */
+/** Arranges the jars, sources and POMs that the build has embedded in {@code pbft.jar} as a Maven repository. */
 final class StarterLibraries {
     private StarterLibraries() {}
 
@@ -29,7 +29,8 @@ final class StarterLibraries {
         if (Files.isDirectory(program)) {
             return files;
         }
-        Pattern artifact = Pattern.compile("META-INF/starter/((.+)-" + Pattern.quote(version) + "\\.(jar|pom))");
+        Pattern artifact =
+                Pattern.compile("META-INF/starter/((.+)-" + Pattern.quote(version) + "(?:-sources)?\\.(jar|pom))");
         try (ZipFile jar = new ZipFile(program.toFile())) {
             for (ZipEntry entry : Collections.list(jar.entries())) {
                 Matcher name = artifact.matcher(entry.getName());

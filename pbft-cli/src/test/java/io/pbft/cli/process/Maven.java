@@ -24,7 +24,8 @@ final class Maven {
                         temp.resolve("repository"), Path.of(central).toUri()));
         return "JAVA_HOME='" + System.getProperty("java.home") + "' '"
                 + (home == null ? "mvn" : Path.of(home, "bin", "mvn"))
-                + "' -B -ntp -o -DargLine=-XX:TieredStopAtLevel=1 -s '" + settings + "' "
+                + "' -B -ntp -o -Daether.offline.protocols=file -DargLine=-XX:TieredStopAtLevel=1 -s '" + settings
+                + "' "
                 // A local repository need not keep checksums, and Maven would print a stack trace for each missing one.
                 + "-Dorg.slf4j.simpleLogger.log.org.eclipse.aether=error ";
     }

@@ -8,6 +8,7 @@ import io.pbft.cli.PbftProcess;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.List;
 import java.util.jar.JarEntry;
 import java.util.jar.JarFile;
 import java.util.regex.Pattern;
@@ -106,6 +107,43 @@ class StarterProjectIT {
         assertThat(build.exit()).isOne();
         assertThat(build.out()).contains("Tests run: 2, Failures: 1");
         assertThat(project.resolve(JAR)).doesNotExist();
+    }
+
+    /** The shell names the directory, because this JVM's locale may lack its letters. */
+    @Test
+    void cloneBuildsInAnyDirectoryDespiteIgnoreRules() throws Exception {
+        Path project = create("origin/project");
+        String rules = "*.jar\n*.class\ntarget/\nlib/\nlibs/\nbuild/\n";
+        Files.writeString(project.resolveSibling(".gitignore"), rules);
+        Files.writeString(project.resolve(".gitignore"), rules);
+        String script = """
+            set -e; export LC_ALL=C.UTF-8; cd '%s'
+            git init -q origin
+            git -C origin add .
+            git -C origin -c user.name=a -c user.email=a@example.com -c commit.gpgsign=false commit -qm first
+            clone=$(printf 'M\\303\\274ller #1 100%%%% a%%%%20b')
+            trap 'rm -rf "$clone"' EXIT
+            git clone -q origin "$clone"
+            %s -f "$clone/project/pom.xml" compile
+            cp -R "$clone/project/pbft-repository" cloned
+            """.formatted(temp, Maven.withEmptyRepository(temp));
+
+        try (PbftProcess process = PbftProcess.shell(script)) {
+            PbftProcess.Result build = process.result();
+            assertThat(build.exit()).as(build.out() + build.err()).isZero();
+        }
+        try (Stream<Path> files = Files.walk(temp.resolve("cloned"))) {
+            List<String> jars = files.map(Path::toString)
+                    .filter(name -> name.matches(".*(?<!-sources)\\.jar"))
+                    .toList();
+            assertThat(jars).anyMatch(name -> name.contains("pbft-service"));
+            for (String name : jars) {
+                try (JarFile sources = new JarFile(name.replaceFirst("\\.jar$", "-sources.jar"))) {
+                    assertThat(sources.stream())
+                            .anyMatch(entry -> entry.getName().matches("io/pbft/.*\\.java"));
+                }
+            }
+        }
     }
 
     private void runAsTheReadmeShows(Path project) throws Exception {

@@ -18,9 +18,9 @@ final class TextRules {
             + "|registry\\.npmjs|pypi\\.org)\\b"
             + "|<(?:pluginR|r)epository>|<mirrors?>|https?://(?:localhost|[\\d.]+)(?::\\d+)?/(?:maven|repo)");
 
-    /** Matches the start of a repository that is a directory, such as the starter's {@code lib}, and so names no registry. */
+    /** Matches the start of a repository that is a directory, such as that of the starter, and so names no registry. */
     private static final Pattern DIRECTORY_REPOSITORY = Pattern.compile(
-            "<(?:repository|mirrors?)>(?=(?:[^<]*<(?!url>)){0,8}[^<]*<url>(?:\\$\\{project\\.baseUri}|%s<))");
+            "<(?:repository|mirrors?)>(?=(?:[^<]*<(?!url>)){0,8}[^<]*<url>(?:\\$\\{project\\.basedir}|%s<))");
 
     private static final Pattern TICKET = Pattern.compile("(?i)\\bissue #?\\d+\\b");
 

@@ -217,7 +217,7 @@ class TidyRulesTest {
                 "https://repo" + ".maven.apache.org/maven2",
                 "http://10.0.0.1:8081" + "/maven",
                 "<" + "repository>",
-                "<" + "repository><url>https://example.org/m2</url></repository><url>${project.baseUri}</url>",
+                "<" + "repository><url>https://example.org/m2</url></repository><url>${project.basedir}</url>",
                 "fixes issue" + " 12");
         for (String line : planted) {
             assertThat(TextRules.check("README.md", "first\n" + line)).as(line).hasSize(1);
