@@ -55,7 +55,8 @@ module io.pbft.replica {
             io.pbft.testing;
     exports io.pbft.replica.host.environment to
             io.pbft.audit,
-            io.pbft.cli;
+            io.pbft.cli,
+            io.pbft.simulator;
     exports io.pbft.replica.host.legacy to
             io.pbft.audit,
             io.pbft.cli;

@@ -2,8 +2,10 @@ package io.pbft.audit.determinism;
 
 import java.io.IOException;
 import java.io.InputStream;
+import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.HashSet;
+import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
@@ -15,6 +17,7 @@ import org.objectweb.asm.tree.ClassNode;
 final class ClassHierarchy {
     private final ZipFile jar;
     private final Map<String, Optional<ClassNode>> classes = new HashMap<>();
+    private final Map<String, List<String>> supertypes = new HashMap<>();
 
     ClassHierarchy(ZipFile jar) {
         this.jar = jar;
@@ -29,6 +32,20 @@ final class ClassHierarchy {
                 // The scan reports a corrupt class when it reaches that class.
                 return Optional.empty();
             }
+        });
+    }
+
+    /** Returns a class with all its superclasses and interfaces, as far as the jar and the JDK know them. */
+    List<String> supertypes(String type) {
+        return supertypes.computeIfAbsent(type, _ -> {
+            List<String> all = new ArrayList<>(List.of(type));
+            for (int i = 0; i < all.size(); i++) {
+                find(all.get(i)).stream()
+                        .flatMap(it -> Stream.concat(Stream.ofNullable(it.superName), it.interfaces.stream()))
+                        .filter(parent -> !all.contains(parent))
+                        .forEach(all::add);
+            }
+            return all;
         });
     }
 

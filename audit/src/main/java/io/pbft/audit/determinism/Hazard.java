@@ -2,6 +2,7 @@ package io.pbft.audit.determinism;
 
 import io.pbft.replica.host.environment.Substitution;
 import io.pbft.replica.host.environment.Substitution.Topic;
+import io.pbft.replica.host.environment.UnrepeatableCalls;
 import java.util.List;
 import java.util.Optional;
 import java.util.function.Predicate;
@@ -11,38 +12,12 @@ import org.jspecify.annotations.Nullable;
 
 /** The kinds of library members whose behavior can differ between replicas. {@link Substitution} lists further members. */
 enum Hazard {
-    CLOCK(
-            "reads the clock. Use Transaction.now or Operation.timeMillis",
-            "java/lang/System\\.(currentTimeMillis|nanoTime)\\(",
-            "java/time/.*\\.(now|dateNow)\\((Ljava/time/ZoneId;)?\\)",
-            "java/time/(Clock|InstantSource)\\.(system|tick[A-Z])",
-            "java/util/(Date|GregorianCalendar)\\.<init>\\((\\)|Ljava/util/TimeZone)",
-            "java/util/Calendar\\.getInstance\\(",
-            "com/google/common/base/Stopwatch\\.create",
-            "kotlin/time/TimeSource\\$Monotonic\\."),
-    RANDOMNESS(
-            "is random. Use Operation.newRandom",
-            "java/util/(Splittable)?Random\\.<init>\\(\\)",
-            "java/security/SecureRandom\\.(<init>|getInstance)",
-            "java/util/concurrent/ThreadLocalRandom\\.current\\(",
-            "java/util/random/RandomGenerator\\.(of|getDefault)\\(",
-            "java/util/random/RandomGeneratorFactory\\.(getDefault|create)\\(\\)",
-            "java/lang/(Strict)?Math\\.random\\(",
-            "java/lang/System\\.identityHashCode\\(",
-            "java/util/UUID\\.randomUUID\\(",
-            "java/util/Collections\\.shuffle\\(Ljava/util/List;\\)",
-            "kotlin/random/Random\\.Default:"),
+    CLOCK("reads the clock. Use Transaction.now or Operation.timeMillis", UnrepeatableCalls.CLOCK.members.pattern()),
+    RANDOMNESS("is random. Use Operation.newRandom", UnrepeatableCalls.RANDOMNESS.members.pattern()),
     THREAD(
             "depends on the scheduling of threads. Do all work on the calling thread",
-            "java/lang/Thread\\.(<init>|start|sleep|of)",
-            "java/lang/(Inheritable)?ThreadLocal\\.(<init>|withInitial)",
-            "java/util/Timer\\.<init>",
-            "java/util/concurrent/(Executors|ForkJoinPool|\\w*ThreadPoolExecutor)\\.",
-            "java/util/concurrent/CompletableFuture\\.\\w+Async\\(",
-            "java/util/.*\\.parallel(Stream)?\\(",
-            "java/util/stream/Gatherers\\.mapConcurrent\\(",
-            "kotlin/concurrent/ThreadsKt\\.",
-            "kotlinx/coroutines/(BuildersKt|Dispatchers)\\."),
+            UnrepeatableCalls.THREADS.members.pattern(),
+            "java/lang/(Inheritable)?ThreadLocal\\.(<init>|withInitial)"),
     IO(
             "depends on the machine's files, network or environment. Pass such data in an operation",
             "java/io/(File(Input|Output)Stream|File(Reader|Writer)|RandomAccessFile)\\.<init>",

@@ -36,6 +36,7 @@ import java.util.zip.ZipEntry;
 import java.util.zip.ZipFile;
 import org.jspecify.annotations.Nullable;
 import org.objectweb.asm.ClassReader;
+import org.objectweb.asm.tree.ClassNode;
 import org.objectweb.asm.tree.analysis.AnalyzerException;
 
 /**
@@ -100,6 +101,7 @@ public final class JarScan {
                     pending.stream().filter(name -> !name.isEmpty()).findFirst().orElse(""),
                     pinned ? level : FeatureLevel.BASE);
             ClassHierarchy classes = new ClassHierarchy(jar);
+            List<ClassNode> scanned = new ArrayList<>();
             Set<String> seen = new HashSet<>();
             while (!pending.isEmpty()) {
                 String name = pending.remove().replace('.', '/');
@@ -110,12 +112,24 @@ public final class JarScan {
                     if (code.length > 0) {
                         pending.addAll(possibleClassNames(code));
                         List<String> found = new ArrayList<>(pinned ? LoadingScan.ofClass(jar, code) : List.of());
-                        found.addAll(ClassScan.warnings(ClassFiles.parse(code), classes, environment, risks, notes));
+                        ClassNode type = ClassFiles.parse(code);
+                        found.addAll(ClassScan.warnings(type, classes, environment, risks, notes));
                         byClass.put(name, found);
+                        scanned.add(type);
                     }
                 } catch (AnalyzerException | RuntimeException e) {
                     byClass.put(name, List.of("cannot scan the class " + name.replace('/', '.') + ", because of " + e));
                 }
+            }
+            try {
+                new FieldScan(new HandlerCode(scanned, classes), classes, environment).report((type, finding) -> {
+                    notes.add(finding);
+                    if (environment.isOwn(type)) {
+                        risks.add(finding);
+                    }
+                });
+            } catch (AnalyzerException | RuntimeException e) {
+                general.add("cannot scan the jar for changes of fields, because of " + e);
             }
         } catch (IOException e) {
             return List.of("cannot scan the jar, because of " + e);

@@ -21,6 +21,7 @@ import org.objectweb.asm.tree.analysis.SourceValue;
 /** Traces a value through local variables and copies on the stack to the instruction that produced it. */
 final class Origins extends SourceInterpreter {
     private final Map<AbstractInsnNode, Set<AbstractInsnNode>> elements = new HashMap<>();
+    private int parameters;
 
     Origins() {
         super(Opcodes.ASM9);
@@ -31,10 +32,19 @@ final class Origins extends SourceInterpreter {
         return value;
     }
 
-    /** No instruction produces a parameter, so an artificial one records its type. */
+    /** No instruction produces a parameter, so this artificial one records its type and position. */
+    static final class Parameter extends FieldInsnNode {
+        final int position;
+
+        Parameter(Type type, int position) {
+            super(Opcodes.GETFIELD, "", "", type.getDescriptor());
+            this.position = position;
+        }
+    }
+
     @Override
     public SourceValue newParameterValue(boolean isInstanceMethod, int local, Type type) {
-        return new SourceValue(type.getSize(), new FieldInsnNode(Opcodes.GETFIELD, "", "", type.getDescriptor()));
+        return new SourceValue(type.getSize(), new Parameter(type, parameters++));
     }
 
     @Override

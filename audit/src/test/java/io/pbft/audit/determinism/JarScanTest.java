@@ -130,16 +130,9 @@ class JarScanTest {
                 "text.getBytes(); // String.getBytes uses the default charset",
                 "Math.cbrt(2); // Math.cbrt can differ between JDKs",
                 "Set.of(1, 2); // Set.of has an order",
-                "getClass().getDeclaredMethods(); // Class.getDeclaredMethods has an order",
-                "count++; // the static field Main.count changes",
-                "CACHE.put(text, 1L); // the static field Main.CACHE changes",
-                "var alias = CACHE; alias.clear(); // the static field Main.CACHE changes",
-                "SUMS[0] += 2; // the static field Main.SUMS changes");
-        List<String> warnings = scan(Map.of(
-                "Main",
-                IMPORTS + "class Main { static int count; static final long[] SUMS = {0};"
-                        + " static final Map<String, Long> CACHE = new TreeMap<>(); void run(String text) {\n"
-                        + String.join("\n", lines) + "\n}}"));
+                "getClass().getDeclaredMethods(); // Class.getDeclaredMethods has an order");
+        List<String> warnings = scan(
+                Map.of("Main", IMPORTS + "class Main { void run(String text) {\n" + String.join("\n", lines) + "\n}}"));
 
         assertThat(warnings).hasSameSizeAs(lines);
         for (int i = 0; i < lines.size(); i++) {
@@ -211,6 +204,23 @@ class JarScanTest {
                     .startsWith(location + lines.get(i).split("// ", -1)[1]);
         }
         assertThat(notes).hasSameSizeAs(lines);
+    }
+
+    @Test
+    void hiddenUsesOfThreadsRandomnessAndTheClockAreRisks() throws IOException {
+        assertOneRiskPerLine("""
+            Arrays.parallelSetAll(new int[1], i -> i); // Arrays.parallelSetAll depends on the scheduling
+            ((java.util.concurrent.ForkJoinTask<?>) any).fork(); // ForkJoinTask.fork depends on the scheduling
+            new java.util.concurrent.CompletableFuture<>().completeOnTimeout(1, 1, null); // CompletableFuture.comp
+            Thread.currentThread().threadId(); // Thread.threadId depends on the scheduling
+            Objects.toIdentityString(text); // Objects.toIdentityString is random
+            java.util.random.RandomGenerator.SplittableGenerator.of(text); // RandomGenerator$SplittableGenerator.of
+            java.security.KeyPairGenerator.getInstance(text).generateKeyPair(); // KeyPairGenerator.generateKeyPair
+            javax.crypto.KeyGenerator.getInstance(text).generateKey(); // KeyGenerator.generateKey is random
+            ((javax.crypto.KEM.Encapsulator) any).encapsulate(); // KEM$Encapsulator.encapsulate is random
+            Currency.availableCurrencies(); // Currency.availableCurrencies reads the clock
+            Currency.getInstance(Locale.GERMANY); // Currency.getInstance reads the clock
+            """);
     }
 
     @Test
@@ -300,6 +310,8 @@ class JarScanTest {
             new Buffer().toString(java.nio.charset.StandardCharsets.UTF_8);
             new Printer().println(text);
             java.time.ZoneOffset.systemDefault();
+            Currency.getInstance("EUR");
+            Thread.currentThread().interrupt();
             Objects.hash(text, role.name(), Arrays.hashCode(bytes), new Point(1, text), new Named(), any);
             new Tree(null).hashCode();
             new HashSet<>(List.of(role, new Key()));

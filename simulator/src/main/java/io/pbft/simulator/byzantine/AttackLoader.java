@@ -1,5 +1,6 @@
 package io.pbft.simulator.byzantine;
 
+import io.pbft.replica.host.environment.UnrepeatableCalls;
 import java.lang.reflect.InvocationTargetException;
 import java.util.Arrays;
 import java.util.List;
@@ -31,18 +32,8 @@ import org.objectweb.asm.tree.MethodNode;
  */
 final class AttackLoader extends ClassLoader implements Consumer<String> {
     private static final int STEPS_MAX = 1_000_000;
-    private static final Pattern CLOCK_METHODS = Pattern.compile(
-            "(java/lang/System.(nanoTime|currentTimeMillis)|java/time/\\w+.now)\\(.*|java/util/Date.<init>\\(\\)V");
     private static final Pattern SLEEP_METHODS = Pattern.compile("java/(lang/Thread|util/concurrent/TimeUnit).sleep");
     private static final Pattern EXIT_METHODS = Pattern.compile("java/lang/(System|Runtime).(exit|halt)");
-
-    /** Includes constructors, because every subclass calls one, whereas its other calls name only the subclass. */
-    private static final Pattern THREAD_METHODS =
-            Pattern.compile("java/lang/Thread.(<init>|start\\w*|ofPlatform|ofVirtual)"
-                    + "|java/util/(Timer.<init>|(Arrays|stream/\\w+).parallel\\w*)|.*\\.parallelStream"
-                    + "|java/util/concurrent/(Executors.new\\w+|Completable\\w+.(\\w+Async|\\w+Executor|\\w+Timeout)"
-                    + "|CompletionStage.\\w+Async"
-                    + "|(ForkJoin|Recursive|CountedCompleter|SubmissionPublisher|\\w*ThreadPool).*)");
 
     private static final String API_PACKAGE = "io/pbft/simulator/adversary/";
     private static final String NAME = "attack";
@@ -204,10 +195,18 @@ final class AttackLoader extends ClassLoader implements Consumer<String> {
             problem = "sleeps, which blocks the replica. To delay a message, use send(to, message, delay)";
         } else if (EXIT_METHODS.matcher(name).matches()) {
             problem = "exits the JVM, so no check could run. To silence the replica, drop its messages";
-        } else if (isControl && CLOCK_METHODS.matcher(name + descriptor).matches()) {
+        } else if (isControl
+                && UnrepeatableCalls.CLOCK.members.matcher(name + descriptor).lookingAt()) {
             problem = "reads the real time, so a seed would not reproduce its run. Use elapsed() instead";
-        } else if (isControl && THREAD_METHODS.matcher(name).matches()) {
-            problem = "starts a thread, so a seed would not reproduce its run. Use onTick or send(to, message, delay)";
+        } else if (isControl
+                && UnrepeatableCalls.THREADS.members.matcher(name + descriptor).lookingAt()) {
+            problem = "uses threads, so a seed would not reproduce its run. Use onTick or send(to, message, delay)";
+        } else if (isControl
+                && UnrepeatableCalls.RANDOMNESS
+                        .members
+                        .matcher(name + descriptor)
+                        .lookingAt()) {
+            problem = "uses its own randomness, so a seed would not reproduce its run. Use random() instead";
         } else {
             return;
         }

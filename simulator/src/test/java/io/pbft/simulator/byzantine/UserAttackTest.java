@@ -257,12 +257,14 @@ class UserAttackTest {
                 "System.exit(0); | | 7 | exits the JVM",
                 "java.util.stream.IntStream.of(0).forEach(Runtime.getRuntime()::halt); | | 7 | exits the JVM",
                 "try { while (true) m.seq(); } catch (Throwable t) {} | | 7 | did not return",
-                "new Thread(() -> {}).start(); | | 7 | starts a thread",
-                "new Fuse().start(); | static class Fuse extends Thread {} | 9 | starts a thread",
-                "java.util.concurrent.ForkJoinPool.commonPool().execute(() -> {}); | | 7 | starts a thread",
-                "java.util.stream.IntStream.range(0, 9).parallel().forEach(i -> {}); | | 7 | starts a thread",
-                "java.util.List.of(1, 2).parallelStream().forEach(i -> {}); | | 7 | starts a thread",
-                "java.util.stream.Stream.of(\"a\").map(Thread::new).forEach(Thread::start); | | 7 | starts a thread",
+                "new Thread(() -> {}).start(); | | 7 | uses threads",
+                "new Fuse().start(); | static class Fuse extends Thread {} | 9 | uses threads",
+                "java.util.concurrent.ForkJoinPool.commonPool().execute(() -> {}); | | 7 | uses threads",
+                "java.util.stream.IntStream.range(0, 9).parallel().forEach(i -> {}); | | 7 | uses threads",
+                "java.util.List.of(1, 2).parallelStream().forEach(i -> {}); | | 7 | uses threads",
+                "java.util.stream.Stream.of(\"a\").map(Thread::new).forEach(Thread::start); | | 7 | uses threads",
+                "new Random().nextInt(); | | 7 | uses its own randomness",
+                "java.time.Clock.systemUTC().millis(); | | 7 | reads the real time",
                 "long[] a = new long[Integer.MAX_VALUE]; | | 7 | OutOfMemoryError",
                 "| static { System.exit(0); } | 9 | exits the JVM",
                 "| int[] a = new int[-1]; | 9 | NegativeArraySize",
@@ -278,8 +280,8 @@ class UserAttackTest {
     }
 
     @Test
-    void unseededRandomnessEndsACampaignWithoutBlamingTheSimulator() throws IOException {
-        Path file = attack("r.send(to, m, Duration.ofNanos(new Random().nextInt(1_000_000_000)));", "");
+    void hiddenRandomnessEndsACampaignWithoutBlamingTheSimulator() throws IOException {
+        Path file = attack("r.send(to, m, Duration.ofNanos(new Object().hashCode() % 1_000_000_000));", "");
         CampaignOptions options = CampaignOptions.parse(List.of("--seeds", "1..50", "--byzantine", "0=" + file));
         assertThatThrownBy(() -> Campaign.run(options, new PrintStream(OutputStream.nullOutputStream())))
                 .isInstanceOf(AttackException.class)
