@@ -1,6 +1,7 @@
 package io.pbft.replica.host;
 
 import io.pbft.protocol.service.rules.JarBehavior;
+import io.pbft.replica.host.bytecode.JarClasses;
 import io.pbft.replica.host.environment.JarEnvironment;
 import io.pbft.replica.host.limits.AgreedCode;
 import io.pbft.replica.host.limits.Instrumenter;
@@ -13,6 +14,7 @@ import org.jspecify.annotations.Nullable;
 /** Loads a test's class path again with the instrumentation of a pinned jar, so that the test needs no jar file. */
 final class ClassPathLoader extends ClassLoader {
     private final AgreedCode agreedCode;
+    private final JarClasses classes;
     private final JarEnvironment environment;
     private final int level;
 
@@ -29,6 +31,7 @@ final class ClassPathLoader extends ClassLoader {
             });
         }
         agreedCode = new AgreedCode(provider.getName(), own, level);
+        classes = new JarClasses(name -> own.apply(name.replace('/', '.')));
         environment = new JarEnvironment(provider.getName(), level);
         clearAssertionStatus();
     }
@@ -43,8 +46,8 @@ final class ClassPathLoader extends ClassLoader {
         if (original == null) {
             throw new ClassNotFoundException(name);
         }
-        byte[] code =
-                Instrumenter.instrument(original, this, owner -> !JarClassLoader.isSupplied(owner), agreedCode, level);
+        byte[] code = Instrumenter.instrument(
+                original, this, owner -> !JarClassLoader.isSupplied(owner), classes, agreedCode, level);
         code = environment.apply(code, this);
         return defineClass(name, code, 0, code.length);
     }

@@ -150,7 +150,9 @@ final class JarClassLoader extends ClassLoader {
         }
         if (code != null) {
             describePackage(packageOf(name));
-            code = limited ? Instrumenter.instrument(code, this, this::isInJar, agreedCode, level) : code;
+            code = limited
+                    ? Instrumenter.instrument(code, this, this::isInJar, new JarClasses(entries), agreedCode, level)
+                    : code;
             // This follows the instrumentation, so that the steps equal those of the earlier release.
             for (NewApi api : hidden) {
                 code = api.hideMembers(code, new JarClasses(entries), this);

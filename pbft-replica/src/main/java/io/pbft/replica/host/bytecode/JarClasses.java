@@ -4,13 +4,23 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.function.Function;
 import java.util.function.Predicate;
 import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
 import org.objectweb.asm.ClassReader;
 import org.objectweb.asm.tree.ClassNode;
 
-/** Follows the inheritance among the classes of a jar without loading them. */
-public record JarClasses(Map<String, byte[]> entries) {
+/**
+ * Follows the inheritance among the classes of a jar without loading them.
+ *
+ * @param classFiles returns the class with an internal name, or null if the jar lacks it
+ */
+public record JarClasses(Function<String, byte @Nullable []> classFiles) {
+    public JarClasses(Map<String, byte[]> entries) {
+        this(name -> entries.get(name + ".class"));
+    }
+
     /**
      * Returns the nearest of a class and its supertypes that declares a method, given as "name descriptor".
      *
@@ -33,7 +43,7 @@ public record JarClasses(Map<String, byte[]> entries) {
     /** A class that is absent or malformed has neither methods nor supertypes. */
     private ClassNode parse(String name) {
         ClassNode type = new ClassNode();
-        byte[] code = entries.get(name + ".class");
+        byte[] code = classFiles.apply(name);
         try {
             if (code != null) {
                 ClassRewriter.reader(code).accept(type, ClassReader.SKIP_CODE);

@@ -196,7 +196,7 @@ public final class AgreedCode {
         return UNCHECKED.matcher(method).lookingAt() || (acceptsJava25 && method.equals("main()V"));
     }
 
-    private boolean isListed(String member) {
+    boolean isListed(String member) {
         return ALLOWED.matcher(member).lookingAt()
                 || (acceptsJava25 && ALLOWED_JAVA_25.matcher(member).lookingAt());
     }

@@ -2,6 +2,7 @@ package io.pbft.replica.host.limits;
 
 import io.pbft.protocol.service.rules.JarBehavior;
 import io.pbft.replica.host.bytecode.ClassRewriter;
+import io.pbft.replica.host.bytecode.JarClasses;
 import java.util.ArrayList;
 import java.util.Collections;
 import java.util.HashMap;
@@ -71,6 +72,7 @@ public final class Instrumenter {
     private final MethodNode method;
     private final int level;
     private final Predicate<String> isInJar;
+    private final JarClasses classes;
     private final List<AbstractInsnNode> instructions = new ArrayList<>();
 
     /** The index in {@link #instructions} of the instruction after each label. */
@@ -79,7 +81,8 @@ public final class Instrumenter {
     /** The index of the new local variable. */
     private final int local;
 
-    private Instrumenter(MethodNode method, Predicate<String> isInJar, int level) {
+    private Instrumenter(MethodNode method, Predicate<String> isInJar, JarClasses classes, int level) {
+        this.classes = classes;
         this.level = level;
         this.method = method;
         this.isInJar = isInJar;
@@ -100,22 +103,36 @@ public final class Instrumenter {
      * @param isInJar tests whether the class with a binary name is loaded from the jar
      * @param level the feature level of the jar's activation
      */
+    @SuppressWarnings("exports")
     public static byte[] instrument(
-            byte[] classFile, ClassLoader loader, Predicate<String> isInJar, AgreedCode agreed, int level) {
+            byte[] classFile,
+            ClassLoader loader,
+            Predicate<String> isInJar,
+            JarClasses classes,
+            AgreedCode agreed,
+            int level) {
         MeteredFrame.class.getModule().addExports(MeteredFrame.class.getPackageName(), loader.getUnnamedModule());
         Map<String, Integer> overflows = new HashMap<>();
         while (!overflows.containsValue(3)) {
             try {
                 return ClassRewriter.rewrite(classFile, type -> {
-                    for (MethodNode method : List.copyOf(type.methods)) {
-                        method.instructions.forEach(node ->
-                                ClassRewriter.expandReference(type, node, callee -> isSignature(callee, level)));
+                    List<MethodNode> declared = List.copyOf(type.methods);
+                    Predicate<String> needsBridge =
+                            callee -> isSignature(callee, level) || findSized(callee, isInJar, classes, level) >= 0;
+                    for (MethodNode method : declared) {
+                        method.instructions.forEach(node -> ClassRewriter.expandReference(type, node, needsBridge));
                     }
                     for (MethodNode method : type.methods) {
                         int count = overflows.getOrDefault(method.name + method.desc, 0);
                         if (method.instructions.size() > 0 && count < 2) {
-                            new Instrumenter(method, isInJar, level)
-                                    .insertProbes(count == 0, agreed.includes(type.name, method.name + method.desc));
+                            // A bridge counts like its target, which may be the key of a comparator.
+                            String counted = !declared.contains(method)
+                                            && method.instructions.getLast().getPrevious()
+                                                    instanceof MethodInsnNode target
+                                    ? target.name + target.desc
+                                    : method.name + method.desc;
+                            new Instrumenter(method, isInJar, classes, level)
+                                    .insertProbes(count == 0, agreed.includes(type.name, counted));
                         }
                     }
                 });
@@ -204,6 +221,7 @@ public final class Instrumenter {
             // The price of a constructor includes the memory of its object.
             int steps = call.name.equals("<init>") ? LIBRARY_CALL_STEPS : 1;
             method.instructions.insertBefore(node, probe("call", "II", push(steps), push(MeteredFrame.JAR)));
+            chargeSize(call);
         } else if (node instanceof MethodInsnNode call) {
             chargeLibraryCall(node, call.owner + "." + call.name + call.desc);
         } else if (node instanceof InvokeDynamicInsnNode call) {
@@ -259,9 +277,61 @@ public final class Instrumenter {
         if (APPENDS.matcher(callee).matches()) {
             // A buffer grows by doubling.
             method.instructions.insertBefore(node, copyProbe(2));
-        } else if (RETURNS_COPY.matcher(callee).matches()) {
+        } else if (!(node instanceof MethodInsnNode call && chargeSize(call))
+                && RETURNS_COPY.matcher(callee).matches()) {
             method.instructions.insert(node, copyProbe(1));
         }
+    }
+
+    /** Returns the index in {@link SizedCall#ALL} of a method, which a class of the jar may have inherited, or -1. */
+    static int findSized(String callee, Predicate<String> isInJar, JarClasses classes, int level) {
+        String owner = callee.substring(0, callee.indexOf('.'));
+        String name = callee.substring(owner.length() + 1);
+        for (int index = 0; JarBehavior.PRICED_SIZES.appliesAt(level) && index < SizedCall.ALL.size(); index++) {
+            SizedCall call = SizedCall.ALL.get(index);
+            Predicate<String> isPriced = type -> !isInJar.test(type.replace('/', '.'))
+                    && call.owner().matcher(type).matches();
+            if (call.method().matcher(name).lookingAt()
+                    && classes.findDeclaration(owner, name.replace("(", " ("), isPriced)
+                            .filter(isPriced)
+                            .isPresent()) {
+                return index;
+            }
+        }
+        return -1;
+    }
+
+    /** Passes the operands that determine a call's size to a probe, and returns whether the call has such operands. */
+    private boolean chargeSize(MethodInsnNode call) {
+        int index = findSized(call.owner + "." + call.name + call.desc, isInJar, classes, level);
+        if (index < 0) {
+            return false;
+        }
+        Type[] types = Type.getArgumentTypes(call.desc.replace("(", "(Ljava/lang/Object;"));
+        // An object stays on the stack until its constructor has run.
+        int first = call.getOpcode() == Opcodes.INVOKESTATIC || call.name.equals("<init>") ? 1 : 0;
+        MethodNode code = new MethodNode();
+        for (int i = types.length - 1; i >= first; i--) {
+            code.visitVarInsn(types[i].getOpcode(Opcodes.ISTORE), local + 1 + 2 * i);
+        }
+        List<Integer> operands = SizedCall.ALL.get(index).operands();
+        for (int i : operands) {
+            code.visitVarInsn(types[i].getOpcode(Opcodes.ILOAD), local + 1 + 2 * i);
+            if (types[i].getSort() < Type.ARRAY) {
+                String box = types[i].getSort() == Type.LONG ? "java/lang/Long" : "java/lang/Integer";
+                code.visitMethodInsn(Opcodes.INVOKESTATIC, box, "valueOf", "(" + types[i] + ")L" + box + ";", false);
+            }
+        }
+        if (operands.size() == 1) {
+            code.visitInsn(Opcodes.ACONST_NULL);
+        }
+        code.instructions.add(probe("sized", "Ljava/lang/Object;Ljava/lang/Object;I", push(index)));
+        for (int i = first; i < types.length; i++) {
+            code.visitVarInsn(types[i].getOpcode(Opcodes.ILOAD), local + 1 + 2 * i);
+        }
+        method.instructions.insertBefore(call, code.instructions);
+        method.maxLocals = Math.max(method.maxLocals, local + 2 * types.length);
+        return true;
     }
 
     /** Recognizes the usual forms of a cache. A false match is harmless, because it only selects the other count. */

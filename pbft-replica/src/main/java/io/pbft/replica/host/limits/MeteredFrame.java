@@ -123,14 +123,28 @@ public final class MeteredFrame {
         } else if (value != null && value.getClass().isArray()) {
             boolean isWide = value instanceof long[] || value instanceof double[];
             allocate(Array.getLength(value), copies * (isWide ? Long.BYTES : Integer.BYTES), frame);
-        } else if (value instanceof InsertionOrderedSet
-                || (value != null
-                        && (value.getClass().getClassLoader() == null
-                                || value.getClass() == InsertionOrderedHashSet.class))) {
-            // A collection of the jar is exempt, because its iterator has probes and its size() may have effects.
-            int size =
-                    value instanceof Collection<?> all ? all.size() : value instanceof Map<?, ?> map ? map.size() : 0;
-            allocate(size, copies * ELEMENT_BYTES, frame);
+        } else if (value != null && hasKnownSize(value)) {
+            allocate(elementsOf(value), copies * ELEMENT_BYTES, frame);
         }
+    }
+
+    /** Precedes a call whose size is an argument. */
+    public static void sized(@Nullable Object first, @Nullable Object second, int index, MeteredFrame frame) {
+        SizedCall call = SizedCall.ALL.get(index);
+        frame.meter.charge(call.steps(first, second), true, frame.isAgreed && !call.isText());
+    }
+
+    /** A collection of the jar is exempt, because its iterator has probes and its size() may have effects. */
+    private static boolean hasKnownSize(Object value) {
+        return value instanceof InsertionOrderedSet
+                || value.getClass().getClassLoader() == null
+                || value.getClass() == InsertionOrderedHashSet.class;
+    }
+
+    static int elementsOf(Object value) {
+        if (!hasKnownSize(value)) {
+            return 0;
+        }
+        return value instanceof Collection<?> all ? all.size() : value instanceof Map<?, ?> map ? map.size() : 0;
     }
 }

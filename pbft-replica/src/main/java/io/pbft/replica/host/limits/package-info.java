@@ -15,7 +15,7 @@
  *   <li>callbacks from the JDK, Jackson or pbft, such as the lambdas of a stream, with everything that they call;
  *   <li>methods that read and then assign a field, put into a map that a field holds, or test a log level, with
  *       everything that they call;
- *   <li>the sizes of arrays, strings and copied collections.
+ *   <li>the sizes of arrays, strings and copied collections, and those in {@code sized-calls.txt}.
  * </ul>
  *
  * <p>Variable work may exceed the depth limit by up to 100, so that filling a cache does not fail a deep call.

@@ -6,9 +6,11 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import io.pbft.checkpoint.State;
 import io.pbft.protocol.membership.JarRules;
 import io.pbft.protocol.service.WorkLimits;
+import io.pbft.replica.host.bytecode.JarClasses;
 import io.pbft.replica.limits.LimitExceededException;
 import java.lang.reflect.Method;
 import java.lang.reflect.Modifier;
+import java.util.Map;
 import java.util.concurrent.FutureTask;
 import java.util.function.Consumer;
 import org.junit.jupiter.api.Test;
@@ -28,7 +30,12 @@ class InstrumenterTest {
 
         Class<?> define(byte[] classFile) {
             byte[] code = Instrumenter.instrument(
-                    classFile, this, "Generated"::equals, new AgreedCode("Generated", name -> null, 5), 5);
+                    classFile,
+                    this,
+                    "Generated"::equals,
+                    new JarClasses(Map.of()),
+                    new AgreedCode("Generated", name -> null, 5),
+                    5);
             return defineClass("Generated", code, 0, code.length);
         }
     }
@@ -97,7 +104,12 @@ class InstrumenterTest {
         byte[] future = generate(Opcodes.V17, loop(1, 1));
         future[7] = 120;
         byte[] result = Instrumenter.instrument(
-                future, new Loader(), name -> false, new AgreedCode("Generated", name -> null, 5), 5);
+                future,
+                new Loader(),
+                name -> false,
+                new JarClasses(Map.of()),
+                new AgreedCode("Generated", name -> null, 5),
+                5);
         assertThat(result).hasSizeGreaterThan(future.length);
         assertThat(result[7]).isEqualTo(future[7]);
     }

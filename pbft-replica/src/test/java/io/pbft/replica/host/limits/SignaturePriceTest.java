@@ -7,11 +7,13 @@ import io.pbft.crypto.Ed25519;
 import io.pbft.crypto.Signer;
 import io.pbft.protocol.membership.JarRules;
 import io.pbft.protocol.service.WorkLimits;
+import io.pbft.replica.host.bytecode.JarClasses;
 import java.io.InputStream;
 import java.security.GeneralSecurityException;
 import java.security.KeyPair;
 import java.security.KeyPairGenerator;
 import java.security.Signature;
+import java.util.Map;
 import java.util.Optional;
 import java.util.function.BooleanSupplier;
 import org.junit.jupiter.api.Test;
@@ -60,7 +62,12 @@ class SignaturePriceTest {
         BooleanSupplier create(String name, int level) throws Exception {
             try (InputStream in = getResourceAsStream(name.replace('.', '/') + ".class")) {
                 byte[] code = Instrumenter.instrument(
-                        in.readAllBytes(), this, name::equals, new AgreedCode(name, any -> null, level), level);
+                        in.readAllBytes(),
+                        this,
+                        name::equals,
+                        new JarClasses(Map.of()),
+                        new AgreedCode(name, any -> null, level),
+                        level);
                 return (BooleanSupplier)
                         defineClass(name, code, 0, code.length).getConstructor().newInstance();
             }

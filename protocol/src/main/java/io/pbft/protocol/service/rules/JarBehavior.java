@@ -9,6 +9,10 @@ package io.pbft.protocol.service.rules;
 public enum JarBehavior {
     /** Creating or verifying a signature costs steps in proportion to its time. */
     PRICED_SIGNATURES(6),
+
+    /** A call of the JDK whose size is an argument pays for that size before it runs. */
+    PRICED_SIZES(8),
+
     /** Formats and tables cost steps, which are counted apart from the steps of code. */
     METERED_DATA(5),
 
