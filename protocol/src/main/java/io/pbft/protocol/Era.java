@@ -223,6 +223,9 @@ public record Era(
      * they use the cluster ID. Statements between replicas use the era ID.
      */
     static Digest signatureScope(Digest clusterId, Digest eraId, MessageType type) {
-        return type == MessageType.REQUEST || type == MessageType.REPLY_ROOT ? clusterId : eraId;
+        return switch (type) {
+            case REQUEST, REPLY_ROOT, READ_ROOT -> clusterId;
+            default -> eraId;
+        };
     }
 }

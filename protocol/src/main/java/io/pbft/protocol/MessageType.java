@@ -39,7 +39,9 @@ public enum MessageType {
 
     FOLLOW(40),
     EVENTS(41),
-    OUTCOME(9);
+    OUTCOME(9),
+    READ_ROOT(10),
+    CERTIFIED_REPLY(38);
 
     private final byte code;
 

@@ -78,10 +78,17 @@ public final class Messages {
             case CHECKPOINT -> signed(checkpoint(number(), digest(), replica()));
             case VIEW_CHANGE -> viewChange(replica());
             case NEW_VIEW -> newView();
-            case REPLY_ROOT ->
-                signed(new ReplyRoot(number(), digest(), random.nextInt(Limits.REPLY_LEAVES_MAX + 1), replica()));
+            case REPLY_ROOT, READ_ROOT ->
+                signed(new ReplyRoot(
+                        number(),
+                        digest(),
+                        random.nextInt(Limits.REPLY_LEAVES_MAX + 1),
+                        replica(),
+                        type == MessageType.READ_ROOT));
             case PROPOSAL -> new ProposedBatch(prePrepare(number(), number()), batch());
             case REPLY -> reply();
+            case CERTIFIED_REPLY ->
+                new Reply(((Signed<?>) next(MessageType.READ_ROOT)).as(ReplyRoot.class), reply().items());
             case REPLY_FETCH -> new ReplyFetch(number(), number());
             case REFUSAL -> new Refusal(number(), number(), one(Refusal.Reason.values()));
             case READ_REQUEST ->

@@ -11,6 +11,7 @@ import io.pbft.protocol.NodeId;
 import io.pbft.protocol.Outcome;
 import io.pbft.protocol.ProtocolParameters;
 import io.pbft.protocol.Quorum;
+import io.pbft.protocol.ReadLeaf;
 import io.pbft.protocol.ReplyLeaf;
 import io.pbft.protocol.ReplyRoot;
 import io.pbft.protocol.Sealer;
@@ -118,6 +119,16 @@ public final class TestCluster {
 
     /** Builds a signed reply whose tree also has leaves of a different client before and after the given ones. */
     public Reply reply(int replica, long view, List<ReplyLeaf> leaves, List<Optional<Bytes>> results) {
+        return reply(replica, view, leaves, results, false);
+    }
+
+    /** Builds a replica's answer to a certified read. */
+    public Reply certified(int replica, long view, ReadLeaf leaf, Optional<Bytes> result) {
+        return reply(replica, view, List.of(leaf.asReplyLeaf()), List.of(result), true);
+    }
+
+    private Reply reply(
+            int replica, long view, List<ReplyLeaf> leaves, List<Optional<Bytes>> results, boolean ofReads) {
         ReplyLeaf others =
                 new ReplyLeaf(1, 7, 1, leaves.get(0).seq(), TIME, Digest.ZERO, Outcome.EXECUTED, Digest.ZERO);
         List<ReplyLeaf> all = new ArrayList<>(leaves);
@@ -131,7 +142,7 @@ public final class TestCluster {
             items.add(new Reply.Item(leaves.get(i), results.get(i), i + 1, tree.path(i + 1)));
         }
         Signed<ReplyRoot> root = sealer(replica)
-                .seal(new ReplyRoot(view, tree.root(), all.size(), replica))
+                .seal(new ReplyRoot(view, tree.root(), all.size(), replica, ofReads))
                 .message();
         return new Reply(root, items);
     }

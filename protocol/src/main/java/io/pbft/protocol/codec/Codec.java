@@ -337,9 +337,9 @@ public final class Codec {
             case CHECKPOINT -> StatementCodec.readSignedCheckpoint(in);
             case VIEW_CHANGE -> StatementCodec.readSignedViewChange(in);
             case NEW_VIEW -> StatementCodec.readSignedNewView(in);
-            case REPLY_ROOT -> StatementCodec.readSignedReplyRoot(in);
+            case REPLY_ROOT, READ_ROOT -> StatementCodec.readSignedReplyRoot(in, type == MessageType.READ_ROOT);
             case PROPOSAL -> new ProposedBatch(StatementCodec.readSignedPrePrepare(in), Batch.read(in));
-            case REPLY -> readReply(in);
+            case REPLY, CERTIFIED_REPLY -> readReply(in, type == MessageType.CERTIFIED_REPLY);
             case REPLY_FETCH -> new ReplyFetch(in.i64("epoch"), in.i64("number"));
             case REFUSAL -> new Refusal(in.i64("epoch"), in.i64("number"), readEnumCode(in, "reason", REFUSAL_BY_CODE));
             case READ_REQUEST -> readReadRequest(in);
@@ -425,8 +425,8 @@ public final class Codec {
         }
     }
 
-    private static Reply readReply(WireReader in) {
-        Signed<ReplyRoot> root = StatementCodec.readSignedReplyRoot(in);
+    private static Reply readReply(WireReader in, boolean ofReads) {
+        Signed<ReplyRoot> root = StatementCodec.readSignedReplyRoot(in, ofReads);
         int count = in.elementCount("items", Limits.REPLY_LEAVES_MAX, REPLY_ITEM_BYTES_MIN);
         List<Item> items = new ArrayList<>(count);
         int previous = -1;

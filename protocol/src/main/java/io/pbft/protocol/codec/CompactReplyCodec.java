@@ -57,7 +57,9 @@ public final class CompactReplyCodec {
     /** Encodes a reply, in the form of {@link Codec} if it has only one item or does not fit the compact form. */
     public static Bytes encode(Reply reply) {
         List<Reply.Item> items = reply.items();
-        Optional<List<Digest>> proof = items.size() < 2 || items.size() > ITEMS_MAX
+        Optional<List<Digest>> proof = items.size() < 2
+                        || items.size() > ITEMS_MAX
+                        || reply.root().statement().ofReads()
                 ? Optional.empty()
                 : MerkleMultiProof.of(
                         reply.root().statement().leaves(),
@@ -126,7 +128,7 @@ public final class CompactReplyCodec {
         }
         WireReader in = new WireReader(frame);
         in.rawByte("type");
-        Signed<ReplyRoot> root = StatementCodec.readSignedReplyRoot(in);
+        Signed<ReplyRoot> root = StatementCodec.readSignedReplyRoot(in, false);
         Bytes encoding = frame.view(frame.size() - in.remaining(), frame.size());
         List<Reply.Item> known = proven.find(root.statement(), encoding);
         if (known != null) {

@@ -170,11 +170,15 @@ final class StatementCodec {
         out.u8(root.replica());
     }
 
-    static Signed<ReplyRoot> readSignedReplyRoot(WireReader in) {
+    static Signed<ReplyRoot> readSignedReplyRoot(WireReader in, boolean ofReads) {
         return attachSignature(
                 in,
                 new ReplyRoot(
-                        in.i64("view"), in.digest("root"), in.u32("leaves", Limits.REPLY_LEAVES_MAX), readReplica(in)));
+                        in.i64("view"),
+                        in.digest("root"),
+                        in.u32("leaves", Limits.REPLY_LEAVES_MAX),
+                        readReplica(in),
+                        ofReads));
     }
 
     // OUTCOME

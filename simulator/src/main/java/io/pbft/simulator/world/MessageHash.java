@@ -160,7 +160,8 @@ public final class MessageHash {
             }
             case NewView(long view, var viewChanges, var prePrepares, int by) ->
                 addStatements(addStatements(mix(mix(type, by), view), viewChanges), prePrepares);
-            case ReplyRoot(long view, var root, int leaves, int by) -> mix(mix(type, by), view, root.prefix(), leaves);
+            case ReplyRoot(long view, var root, int leaves, int by, var _) ->
+                mix(mix(type, by), view, root.prefix(), leaves);
         };
     }
 

@@ -148,6 +148,8 @@ public final class TransportOutbox implements Outbox {
                     REFUSAL,
                     READ_REQUEST,
                     READ_REPLY,
+                    READ_ROOT,
+                    CERTIFIED_REPLY,
                     DECISION,
                     BATCH_FETCH,
                     BATCH_BODY,

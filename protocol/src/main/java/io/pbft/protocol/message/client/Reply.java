@@ -11,7 +11,8 @@ import java.util.List;
 import java.util.Optional;
 
 /**
- * The results of one client's operations from one signed reply tree (TOCS'02, section 4.2, REPLY).
+ * The results of one client's operations from one signed reply tree (TOCS'02, section 4.2, REPLY). If the root is a
+ * READ-ROOT, the items answer certified reads instead.
  *
  * @param items the client's leaves, in ascending order of {@code index}
  */
@@ -34,6 +35,6 @@ public record Reply(Signed<ReplyRoot> root, List<Item> items) implements Message
 
     @Override
     public MessageType type() {
-        return MessageType.REPLY;
+        return root.statement().ofReads() ? MessageType.CERTIFIED_REPLY : MessageType.REPLY;
     }
 }
