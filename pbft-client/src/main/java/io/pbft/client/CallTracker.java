@@ -35,6 +35,14 @@ final class CallTracker {
             "the replicas reject this client's key, because the client was revoked, its key"
                     + " was rotated, or it was never registered. Ask an administrator for a current key";
 
+    private static final String UNSUPPORTED_MESSAGE =
+            "cannot certify the read, because fewer than a quorum of the replicas"
+                    + " run release 0.11.0 or later. Upgrade the replicas, or request a receipt instead";
+
+    private static final String CLOCK_SKEW_MESSAGE =
+            "cannot certify the read, because this machine's clock differs too much from"
+                    + " the replicas' clocks. Synchronize the clocks; 'pbft doctor' checks those of the replicas";
+
     private final ClientConfig config;
     private final ClientClock clock;
     private final CallbackDispatcher callbacks;
@@ -120,6 +128,13 @@ final class CallTracker {
                     case STALE_READ -> new Input.Read(ticket, call.operation, false);
                     case FAST_RESULT_ONLY_READ -> new Input.Read(ticket, call.operation, true, false);
                     case NEVER_ORDERED_READ -> new Input.Read(ticket, call.operation, true, false, false);
+                    case CERTIFIED_READ ->
+                        new Input.CertifiedRead(
+                                ticket,
+                                call.operation,
+                                clock.random().nextLong() >>> 1,
+                                clock.random().nextLong() >>> 1,
+                                clock.wallMillis().getAsLong());
                 });
     }
 
@@ -223,6 +238,20 @@ final class CallTracker {
         }
     }
 
+    void completeCertifiedRead(long ticket, AgreedReply agreed) {
+        PendingCall call = remove(ticket);
+        if (call == null) {
+            return;
+        }
+        Certificate proof = Certificate.of(config.cluster().clusterId(), call.operation, agreed);
+        if (proof.outcome() == Outcome.EXECUTED) {
+            dispatchCompletion(
+                    call, new Reply(proof.result(), 0, proof.timeMillis(), Optional.empty(), Optional.of(proof)), null);
+        } else {
+            fail(call, new OperationFailedException(proof.result().toUtf8(), Optional.empty(), Optional.of(proof)));
+        }
+    }
+
     void fail(long ticket, CallFailure failure) {
         if (failure == CallFailure.GIVEN_UP
                 || (failure == CallFailure.SESSION_LOST && abandonedOperations.containsKey(ticket))) {
@@ -265,6 +294,8 @@ final class CallTracker {
                         call,
                         new ReadTimeoutException("the stale read was not answered, because no quorum has confirmed the"
                                 + " replicas' state in time. Retry later, or run 'pbft doctor' to find the cause"));
+            case READ_UNSUPPORTED -> fail(call, new ReadTimeoutException(UNSUPPORTED_MESSAGE));
+            case READ_CLOCK_SKEW -> fail(call, new ReadTimeoutException(CLOCK_SKEW_MESSAGE));
             case UNKNOWN -> {
                 AbandonedOperation operation = new AbandonedOperation(call, new CompletableFuture<>());
                 abandonedOperations.put(ticket, operation);

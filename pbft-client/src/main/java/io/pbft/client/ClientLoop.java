@@ -320,6 +320,11 @@ final class ClientLoop implements Network.Listener, Following.SubscriptionContro
     }
 
     @Override
+    public void onCertificationAnnounced(int replica, boolean isSupported) {
+        enqueue(new Event.LoopTask(() -> stepCore(new Input.CertificationAnnounced(replica, isSupported)), () -> {}));
+    }
+
+    @Override
     public void onRoundTrip(int replica, int millis) {
         enqueue(new Event.LoopTask(() -> stepCore(new Input.RoundTripMeasured(replica, millis)), () -> {}));
     }
@@ -416,7 +421,7 @@ final class ClientLoop implements Network.Listener, Following.SubscriptionContro
             begin();
         }
         areBufferedCallsDue = !bufferedCalls.isEmpty();
-        stepCore(new Input.Tick());
+        stepCore(new Input.Tick(clock.wallMillis().getAsLong()));
         abandonExpiredCalls(nowNanos);
     }
 
@@ -681,6 +686,7 @@ final class ClientLoop implements Network.Listener, Following.SubscriptionContro
         switch (effect) {
             case Effect.CompleteOperation complete -> calls.complete(complete.ticket(), complete.reply());
             case Effect.CompleteRead complete -> calls.completeRead(complete.ticket(), complete.reply());
+            case Effect.CompleteCertifiedRead(long ticket, var reply) -> calls.completeCertifiedRead(ticket, reply);
             case Effect.SendRequest send -> sendRequest(send.to(), send.request());
             case Effect.SendUnsigned(int to, Message message) -> network.send(to, Bytes.wrap(Codec.encode(message)));
             case Effect.DiscardSignedRequest(long firstNumber) -> signedRequests.remove(firstNumber);

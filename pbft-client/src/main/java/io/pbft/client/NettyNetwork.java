@@ -84,6 +84,8 @@ final class NettyNetwork implements Network, FrameHandler {
     @Override
     public void onGreeting(NodeId peer, Bytes greeting) {
         listener.onEraAnnounced(peer.index(), AnnouncedEra.of(greeting));
+        listener.onCertificationAnnounced(
+                peer.index(), greeting.toUtf8().lines().anyMatch("certifies=reads"::equals));
         listener.onHandshake();
     }
 

@@ -12,9 +12,15 @@ public final class OperationFailedException extends PbftException {
     private static final long serialVersionUID = 1L;
 
     private final transient Optional<Receipt> receipt;
+    private final transient Optional<Certificate> certificate;
 
     OperationFailedException(String message, Optional<Receipt> receipt) {
+        this(message, receipt, Optional.empty());
+    }
+
+    OperationFailedException(String message, Optional<Receipt> receipt, Optional<Certificate> certificate) {
         super(message);
+        this.certificate = certificate;
         this.receipt = receipt;
     }
 
@@ -27,11 +33,16 @@ public final class OperationFailedException extends PbftException {
     @ApiStatus.Internal
     @SuppressWarnings("exports")
     public OperationFailedException withAdvice(String advice) {
-        return new OperationFailedException(getMessage() + ". " + advice, receipt);
+        return new OperationFailedException(getMessage() + ". " + advice, receipt, certificate);
     }
 
     /** Returns the proof of the failure, or empty for an unordered read. */
     public Optional<Receipt> receipt() {
         return receipt;
+    }
+
+    /** Returns the proof of the failure of a {@link ReadMode#CERTIFIED} read, or empty for any other call. */
+    public Optional<Certificate> certificate() {
+        return certificate;
     }
 }

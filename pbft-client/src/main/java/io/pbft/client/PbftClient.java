@@ -225,6 +225,7 @@ public final class PbftClient implements AutoCloseable {
             case FAST -> PendingCall.Kind.FAST_READ;
             case STALE -> PendingCall.Kind.STALE_READ;
             case FAST_RESULT_ONLY -> PendingCall.Kind.FAST_RESULT_ONLY_READ;
+            case CERTIFIED -> PendingCall.Kind.CERTIFIED_READ;
         };
     }
 
@@ -356,7 +357,7 @@ public final class PbftClient implements AutoCloseable {
     private static ReadMode toReadMode(PendingCall.Kind kind) {
         return switch (kind) {
             case OPERATION, ORDERED_READ -> ReadMode.ORDERED;
-            case FAST_READ, FAST_RESULT_ONLY_READ, NEVER_ORDERED_READ -> ReadMode.FAST;
+            case FAST_READ, FAST_RESULT_ONLY_READ, NEVER_ORDERED_READ, CERTIFIED_READ -> ReadMode.FAST;
             case STALE_READ -> ReadMode.STALE;
         };
     }

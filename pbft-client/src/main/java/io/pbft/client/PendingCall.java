@@ -14,7 +14,8 @@ final class PendingCall extends CompletableFuture<Reply> {
         FAST_READ,
         STALE_READ,
         FAST_RESULT_ONLY_READ,
-        NEVER_ORDERED_READ
+        NEVER_ORDERED_READ,
+        CERTIFIED_READ
     }
 
     final Bytes operation;

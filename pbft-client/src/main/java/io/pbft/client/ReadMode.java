@@ -23,5 +23,13 @@ public enum ReadMode {
      * Like {@link #FAST}, but the matching replies may come from different states, so fewer reads are ordered under write
      * load. {@link Reply#seq()} is only a lower bound, and a watch from it may repeat events that the result reflects.
      */
-    FAST_RESULT_ONLY
+    FAST_RESULT_ONLY,
+    /**
+     * A quorum of replicas signs the result, so that anyone can verify {@link Reply#certificate()} offline. The read is
+     * linearizable and never ordered, so it adds nothing to a journal or ledger. The query sees this machine's time, which
+     * is also {@link Reply#timeMillis()}, and {@link Reply#seq()} is 0. The query of a pinned jar may use at most 200,000
+     * steps. The read fails immediately with a {@link ReadTimeoutException} if this machine's clock is wrong, or if too few
+     * replicas run release 0.11.0 or later.
+     */
+    CERTIFIED
 }

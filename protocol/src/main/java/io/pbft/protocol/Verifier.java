@@ -337,6 +337,8 @@ public final class Verifier {
                 checkSender(Kind.CLIENT, from, message);
                 checkRange("operation", request.operation().size(), Limits.OPERATION_BYTES_MAX);
                 checkRange("era", request.era(), Era.NUMBER_MAX);
+                // The nonce takes the place of an epoch in the leaf.
+                request.certification().ifPresent(_ -> checkRange("nonce", request.nonce(), Long.MAX_VALUE));
             }
             case ReadReply reply -> checkReadReply(from, reply);
             case SpreadRequest spread -> {

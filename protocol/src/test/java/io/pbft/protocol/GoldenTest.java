@@ -93,6 +93,15 @@ class GoldenTest {
     }
 
     @Test
+    void certifiedReadHasFixedEncoding() {
+        Message read = ReadRequest.certified(1, new ReadRequest.Certification(2, 3, 16), Bytes.utf8("q"));
+        Bytes golden = Bytes.fromHex(
+                "18" + "0000000000000001" + "04" + "0000000000000002" + "0000000000000003" + "10" + "0000000171");
+        assertThat(Bytes.wrap(Codec.encode(read))).isEqualTo(golden);
+        assertThat(Codec.decode(golden)).isEqualTo(read);
+    }
+
+    @Test
     void nullBatchHasFixedDigest() {
         assertThat(Batch.NULL.digest().toHex())
                 .as("SHA-256 of twelve zero bytes")

@@ -92,7 +92,12 @@ public final class Messages {
             case REPLY_FETCH -> new ReplyFetch(number(), number());
             case REFUSAL -> new Refusal(number(), number(), one(Refusal.Reason.values()));
             case READ_REQUEST ->
-                new ReadRequest(random.nextLong(), random.nextBoolean(), random.nextBoolean(), bytes(64));
+                random.nextInt(4) == 0
+                        ? ReadRequest.certified(
+                                number(),
+                                new ReadRequest.Certification(number(), number(), random.nextInt(17)),
+                                bytes(64))
+                        : new ReadRequest(random.nextLong(), random.nextBoolean(), random.nextBoolean(), bytes(64));
             case READ_REPLY ->
                 new ReadReply(random.nextLong(), number(), number(), one(Outcome.values()), digest(), result());
             case STATUS ->

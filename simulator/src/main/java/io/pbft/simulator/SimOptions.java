@@ -35,6 +35,7 @@ import java.util.TreeSet;
  * @param faults the scheduled node faults, in the order given
  * @param chosenFeatureLevel if empty, a single run has the newest level and a campaign varies it
  * @param confirmOutcomes whether the built-in workload runs alongside a pinned jar, so that replicas confirm outcomes
+ * @param certifiedReads whether the reads that bypass ordering are certified reads instead of fast reads
  * @param useWireCodec whether every message passes through the real wire encoding
  * @param bitFlipRate the probability that a byte of an encoded message is corrupted in transit
  * @param suppressedFaultIds the random faults to suppress (see {@link io.pbft.simulator.world.FaultPlan})
@@ -61,6 +62,7 @@ public record SimOptions(
         ProtocolParameters parameters,
         OptionalInt chosenFeatureLevel,
         boolean confirmOutcomes,
+        boolean certifiedReads,
         boolean realCrypto,
         boolean useWireCodec,
         double bitFlipRate,
@@ -425,6 +427,7 @@ public record SimOptions(
         ProtocolParameters parameters = DEFAULT_PARAMETERS;
         OptionalInt featureLevel = OptionalInt.empty();
         boolean confirmOutcomes;
+        boolean certifiedReads;
         boolean realCrypto;
         boolean useWireCodec;
         double bitFlipRate;
@@ -470,6 +473,7 @@ public record SimOptions(
             parameters = options.parameters;
             featureLevel = options.chosenFeatureLevel;
             confirmOutcomes = options.confirmOutcomes;
+            certifiedReads = options.certifiedReads;
             realCrypto = options.realCrypto;
             useWireCodec = options.useWireCodec;
             bitFlipRate = options.bitFlipRate;
@@ -561,6 +565,7 @@ public record SimOptions(
                     parameters,
                     featureLevel,
                     confirmOutcomes,
+                    certifiedReads,
                     realCrypto,
                     useWireCodec,
                     bitFlipRate,

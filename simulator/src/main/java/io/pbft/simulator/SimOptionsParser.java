@@ -36,7 +36,8 @@ final class SimOptionsParser {
     private static final String ACTIVATE_ON_REQUEST = "asked";
 
     /** The options that take no value. */
-    private static final List<String> SWITCHES = List.of("--json", "--minimize", "--codec", "--confirm-outcomes");
+    private static final List<String> SWITCHES =
+            List.of("--json", "--minimize", "--codec", "--confirm-outcomes", "--certified-reads");
 
     /** The options that take a value, in addition to those of {@link NodeFault.Kind}. */
     private static final List<String> VALUE_OPTIONS = List.of(
@@ -231,6 +232,7 @@ final class SimOptionsParser {
             }
             case "--crypto" -> options.realCrypto = enumValue(name, value, Crypto.values()) == Crypto.REAL;
             case "--confirm-outcomes" -> options.confirmOutcomes = true;
+            case "--certified-reads" -> options.certifiedReads = true;
             case "--codec" -> options.useWireCodec = true;
             case "--flip" -> {
                 options.bitFlipRate = OptionText.probability(name, value);
@@ -433,6 +435,7 @@ final class SimOptionsParser {
         writeParameters(options.parameters(), words);
         options.chosenFeatureLevel().ifPresent(level -> words.add("--feature-level", level));
         words.addSwitch("--confirm-outcomes", options.confirmOutcomes());
+        words.addSwitch("--certified-reads", options.certifiedReads());
         words.addUnlessDefault("--crypto", options.realCrypto() ? "real" : "fast", "fast");
         words.addSwitch("--codec", options.useWireCodec());
         words.addProbability("--flip", options.bitFlipRate(), 0);

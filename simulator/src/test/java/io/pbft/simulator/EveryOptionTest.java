@@ -58,6 +58,7 @@ class EveryOptionTest {
             "--crypto real",
             "--codec",
             "--confirm-outcomes",
+            "--certified-reads",
             "--parameters checkpointInterval=2",
             "--feature-level 3",
             "--without abc",

@@ -51,6 +51,7 @@ import picocli.CommandLine.Spec;
             "  --parameters FIELD=NUMBER[,...]       such as window=32",
             "  --feature-level N                     default: the level of a new cluster",
             "  --confirm-outcomes                    compare results, as with a pinned jar",
+            "  --certified-reads                     certify the reads that bypass consensus",
             "  --crypto fast|real --codec            real signatures; real encoding",
             "Byzantine faults:",
             "  --byzantine I=BEHAVIOUR[:ARG][@T1..T2][,...]",

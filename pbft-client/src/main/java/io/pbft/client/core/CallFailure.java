@@ -17,5 +17,9 @@ public enum CallFailure {
     /** A read received no reply. It had no effect. */
     READ_UNANSWERED,
     /** Too few replicas have a confirmed state for a stale read. */
-    READ_UNCONFIRMED
+    READ_UNCONFIRMED,
+    /** Too few replicas run a release with certified reads. */
+    READ_UNSUPPORTED,
+    /** Too few replicas accept the time of a certified read. */
+    READ_CLOCK_SKEW
 }

@@ -65,6 +65,7 @@ import java.util.OptionalLong;
  *     log2(batch) bytes)
  * <li>requests of {@link ClientCoreConfig#requestsInFlightMax} times {@link Limits#REQUEST_BYTES_MAX} in total
  * <li>{@link ClientCoreConfig#readsInFlightMax} reads with 2n replies each
+ * <li>as many certified reads, with {@link CertifiedReads#SIGNATURES_MAX} signatures and paths from each replica
  * <li>n times {@link ClientCoreConfig#bufferedBytesMax} of unproven results
  * <li>one proven result per outstanding operation, which is delivered immediately
  * </ul>
@@ -77,6 +78,7 @@ public final class ClientCore {
     private final ResultBufferBudget resultBuffers;
     private final ReplicaTracker replicas;
     private final UnorderedReads reads;
+    private final CertifiedReads certifiedReads;
     private final Subscriptions subscriptions;
     private final Session session;
     private final ResultFetches resultFetches;
@@ -120,6 +122,7 @@ public final class ClientCore {
                 resultBuffers,
                 (ticket, operation) -> queue.add(
                         new OperationQueue.QueuedOperation(ticket, operation, PendingOperation.Kind.FALLBACK_READ)));
+        this.certifiedReads = new CertifiedReads(this::config, replicas);
         this.subscriptions = new Subscriptions(this::config, replicas, initialNonce(~epoch));
     }
 
@@ -156,7 +159,7 @@ public final class ClientCore {
      * replies to an operation are enough.
      */
     public boolean needsReply(Reply reply) {
-        return replyCollector.needsReply(reply);
+        return reply.root().statement().ofReads() ? certifiedReads.needsReply(reply) : replyCollector.needsReply(reply);
     }
 
     /** Returns whether the replicas have asked this client to back off since its last result. */
@@ -183,6 +186,7 @@ public final class ClientCore {
         }
         if (replicas.isAnyConnected()) {
             reads.sendQueued(tick, session.isOpen(), out);
+            certifiedReads.sendQueued(tick, out);
             batcher.sendDue(tick, out);
         }
         batcher.clearFlushDue();
@@ -202,8 +206,15 @@ public final class ClientCore {
                     reads.submit(read);
                 }
             }
+            case Input.CertifiedRead read -> {
+                if (admitCall(read.ticket(), read.operation(), out)) {
+                    certifiedReads.submit(read);
+                }
+            }
+            case Input.CertificationAnnounced(int replica, boolean isSupported) ->
+                certifiedReads.onAnnounced(replica, isSupported);
             case Input.Received received -> onMessage(received.message(), out);
-            case Input.Tick _ -> onTick(out);
+            case Input.Tick(long wallMillis) -> onTick(wallMillis, out);
             case Input.Resubmit resubmit -> batcher.resubmit(resubmit, tick, out);
             case Input.AbandonCall(long ticket) -> onAbandon(ticket, out);
             case Input.ConnectionChanged(int replica, boolean up) -> onConnection(replica, up, out);
@@ -238,10 +249,10 @@ public final class ClientCore {
                 viewEstimator.view(),
                 outstanding.lowestNumber(),
                 outstanding.nextNumber(),
-                queue.size() + reads.queuedCount(),
+                queuedCount(),
                 outstanding.size(),
                 outstanding.requests().size(),
-                reads.inFlightCount(),
+                reads.inFlightCount() + certifiedReads.inFlightCount(),
                 resultBuffers.totalBytes(),
                 sender.retransmissions(),
                 resultFetches.sentCount(),
@@ -269,11 +280,15 @@ public final class ClientCore {
                     + Limits.OPERATION_BYTES_MAX + " are allowed");
         }
         lastTicket = ticket;
-        if (queue.size() + reads.queuedCount() >= config.queueMax()) {
+        if (queuedCount() >= config.queueMax()) {
             out.add(new Effect.FailCall(ticket, CallFailure.OVERLOADED));
             return false;
         }
         return true;
+    }
+
+    private int queuedCount() {
+        return queue.size() + reads.queuedCount() + certifiedReads.queuedCount();
     }
 
     private void onAbandon(long ticket, Effects out) {
@@ -283,7 +298,7 @@ public final class ClientCore {
                     ticket, waiting.isFallbackRead() ? CallFailure.READ_UNANSWERED : CallFailure.NOT_SENT));
             return;
         }
-        if (reads.abandon(ticket)) {
+        if (reads.abandon(ticket) || certifiedReads.abandon(ticket)) {
             out.add(new Effect.FailCall(ticket, CallFailure.READ_UNANSWERED));
             return;
         }
@@ -305,11 +320,15 @@ public final class ClientCore {
             return;
         }
         switch (message.message()) {
+            case Reply reply when reply.root().statement().ofReads() -> certifiedReads.onReply(reply, tick, out);
             case Reply reply -> replyCollector.onReply(reply, tick, out);
             case ReadReply reply ->
                 reads.onReply(from.index(), reply, tick, out).ifPresent(this::countIgnored);
             case Events events ->
                 subscriptions.onEvents(from.index(), events, out).ifPresent(this::countIgnored);
+            case Refusal refusal
+            when refusal.reason() == Refusal.Reason.CLOCK_SKEW ->
+                certifiedReads.onRefusal(from.index(), refusal.number(), out);
             case Refusal refusal when refusal.isForRead() -> reads.onRefusal(from.index(), refusal.number(), out);
             case Refusal refusal -> replyCollector.onRefusal(from.index(), refusal, tick, out);
             case Signed<?> _,
@@ -334,7 +353,7 @@ public final class ClientCore {
 
     // ---- time and connections ----
 
-    private void onTick(Effects out) {
+    private void onTick(long wallMillis, Effects out) {
         tick++;
         if (connectedReplicas() >= replicas.quorum().quorum() || isKeyRejected()) {
             outstanding.tickWhileReachable(out);
@@ -343,6 +362,7 @@ public final class ClientCore {
         sender.tick(tick, out);
         resultFetches.tick(tick, out);
         reads.tick(tick, out);
+        certifiedReads.tick(tick, wallMillis, out);
         subscriptions.tick(tick, out);
     }
 
@@ -374,6 +394,7 @@ public final class ClientCore {
         replicas.switchMembership(next.members(), next.era());
         viewEstimator.switchMembership(next.members());
         reads.switchMembership();
+        certifiedReads.requeue();
         outstanding.switchMembership(replicas.idLimit(), tick);
         session.switchMembership();
         subscriptions.switchMembership(out);
@@ -383,6 +404,7 @@ public final class ClientCore {
     private void onReplicaConnected(int replica, Effects out) {
         sender.onReplicaConnected(replica, out);
         reads.onReplicaConnected(replica, out);
+        certifiedReads.onReplicaConnected(replica, out);
         subscriptions.onReplicaConnected(replica, out);
     }
 

@@ -27,6 +27,7 @@ import io.pbft.protocol.message.client.Request;
  * @param receiveBytesMax the memory for all received data, which the methods of this record divide
  * @param spreadBytesMin the total operation size at which a request is sent to all replicas, or 0 to disable this
  * @param tickMillis the length of a tick
+ * @param clockSkewMillis the largest difference between the time of a certified read and a replica's clock
  */
 public record ClientCoreConfig(
         int client,
@@ -43,7 +44,8 @@ public record ClientCoreConfig(
         int smallResultBytes,
         int receiveBytesMax,
         int spreadBytesMin,
-        int tickMillis) {
+        int tickMillis,
+        int clockSkewMillis) {
 
     /** The default limit on requests in flight. It covers the round trip, but forces larger requests under load. */
     public static final int DEFAULT_REQUESTS_MAX = 4;
@@ -116,6 +118,7 @@ public record ClientCoreConfig(
                 SMALL_RESULT_BYTES,
                 receiveBytes,
                 spreadBytes,
-                parameters.tickMillis());
+                parameters.tickMillis(),
+                parameters.clockSkewMillis());
     }
 }

@@ -39,6 +39,9 @@ public sealed interface Effect {
     /** Completes a read that has enough matching replies. */
     record CompleteRead(long ticket, AgreedRead reply) implements Effect {}
 
+    /** Completes a certified read. The attestations are those of a quorum, and the leaf encodes a {@link io.pbft.protocol.ReadLeaf}. */
+    record CompleteCertifiedRead(long ticket, AgreedReply reply) implements Effect {}
+
     /**
      * Fails a call that has no agreed outcome. {@link CallFailure#UNKNOWN} is eventually followed by a {@link CompleteOperation},
      * {@link CallFailure#GIVEN_UP} or {@link CallFailure#SESSION_LOST}. All other failures are final.

@@ -52,6 +52,19 @@ public sealed interface Input {
         }
     }
 
+    /**
+     * A query whose answer a quorum must sign. It is never ordered.
+     *
+     * @param ticket identifies the call in later inputs and effects; must exceed every earlier ticket
+     * @param nonceHigh with {@code nonceLow}, two unpredictable numbers that are not negative
+     * @param wallMillis the wall clock in milliseconds since the Unix epoch
+     */
+    record CertifiedRead(long ticket, Bytes operation, long nonceHigh, long nonceLow, long wallMillis)
+            implements Input {}
+
+    /** Reports whether a replica has announced certified reads in its handshake. The core initially assumes that it has. */
+    record CertificationAnnounced(int replica, boolean isSupported) implements Input {}
+
     /** Abandons a call that has timed out or was cancelled. The core responds with {@link Effect.FailCall}. */
     record AbandonCall(long ticket) implements Input {}
 
@@ -111,8 +124,12 @@ public sealed interface Input {
     /** Names the replica whose reply alone completes a write, or -1 for none, which is the initial value. */
     record TrustChanged(int replica) implements Input {}
 
-    /** A clock tick. */
-    record Tick() implements Input {}
+    /** A clock tick, with the wall clock in milliseconds since the Unix epoch, which only certified reads need. */
+    record Tick(long wallMillis) implements Input {
+        public Tick() {
+            this(0);
+        }
+    }
 
     /**
      * Starts a new session, in response to {@link Effect.RequestNewSession} or whenever no operation is outstanding. The

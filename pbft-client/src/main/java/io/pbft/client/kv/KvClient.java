@@ -1,5 +1,6 @@
 package io.pbft.client.kv;
 
+import io.pbft.client.Certificate;
 import io.pbft.client.Follower;
 import io.pbft.client.Following;
 import io.pbft.client.PbftClient;
@@ -47,8 +48,15 @@ public final class KvClient {
      * @param seq the sequence number of the result; see {@link Reply#seq()}
      * @param timeMillis the cluster's agreed time at that point
      * @param receipt the proof of execution, or empty for an unordered read
+     * @param certificate the proof of a {@link ReadMode#CERTIFIED} read, or empty for any other call
      */
-    public record Answer<T>(T value, long seq, long timeMillis, Optional<Receipt> receipt) {}
+    public record Answer<T>(
+            T value, long seq, long timeMillis, Optional<Receipt> receipt, Optional<Certificate> certificate) {
+        /** Creates an answer without a certificate. */
+        public Answer(T value, long seq, long timeMillis, Optional<Receipt> receipt) {
+            this(value, seq, timeMillis, receipt, Optional.empty());
+        }
+    }
 
     /** Sets {@code key} to {@code value}. */
     public CompletableFuture<Answer<KvResult.Done>> putAsync(Bytes key, Bytes value) {
@@ -186,7 +194,12 @@ public final class KvClient {
     }
 
     private static <R extends KvResult, T> Answer<T> toAnswer(Reply reply, Class<R> kind, Function<R, T> value) {
-        return new Answer<>(value.apply(decode(reply, kind)), reply.seq(), reply.timeMillis(), reply.receipt());
+        return new Answer<>(
+                value.apply(decode(reply, kind)),
+                reply.seq(),
+                reply.timeMillis(),
+                reply.receipt(),
+                reply.certificate());
     }
 
     /** The replicas agree on the result, so a decoding failure means that they run a different service. */

@@ -16,6 +16,9 @@ public interface Network extends AutoCloseable {
         /** Reports the era that a replica announced in its handshake, before the connection is reported as up. */
         public default void onEraAnnounced(int replica, long era) {}
 
+        /** Reports whether a replica announced certified reads in its handshake, before the connection is reported as up. */
+        default void onCertificationAnnounced(int replica, boolean isSupported) {}
+
         /** Reports each handshake before any frame of that connection. */
         default void onHandshake() {}
 

@@ -1,5 +1,6 @@
 package io.pbft.client.service;
 
+import io.pbft.client.Certificate;
 import io.pbft.client.Receipt;
 import io.pbft.client.Reply;
 import java.util.Optional;
@@ -35,6 +36,11 @@ public final class Answer<R> {
     /** Returns the proof of execution, or empty for an unordered read. */
     public Optional<Receipt> receipt() {
         return reply.receipt();
+    }
+
+    /** Returns the proof of a {@link io.pbft.client.ReadMode#CERTIFIED} read, or empty for any other call. */
+    public Optional<Certificate> certificate() {
+        return reply.certificate();
     }
 
     @Override

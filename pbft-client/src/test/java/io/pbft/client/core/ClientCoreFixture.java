@@ -116,6 +116,21 @@ abstract class ClientCoreFixture {
 
     ClientCoreConfig withWindow(int window) {
         return new ClientCoreConfig(
-                0, Members.initial(4), 0, window, Math.min(4, window), 64, 64, 50, 400, 2, 25, 1_024, 12 << 20, 0, 10);
+                0,
+                Members.initial(4),
+                0,
+                window,
+                Math.min(4, window),
+                64,
+                64,
+                50,
+                400,
+                2,
+                25,
+                1_024,
+                12 << 20,
+                0,
+                10,
+                10_000);
     }
 }

@@ -215,7 +215,8 @@ class RequestBatcherTest extends ClientCoreFixture {
     @Test
     void fullQueueFailsOperationsAsOverloaded() {
         core = new ClientCore(
-                new ClientCoreConfig(0, Members.initial(4), 0, 1, 1, 1, 2, 50, 400, 2, 25, 1_024, 12 << 20, 0, 10),
+                new ClientCoreConfig(
+                        0, Members.initial(4), 0, 1, 1, 1, 2, 50, 400, 2, 25, 1_024, 12 << 20, 0, 10, 10_000),
                 EPOCH);
         submit(1, OP);
         submit(2, OP);

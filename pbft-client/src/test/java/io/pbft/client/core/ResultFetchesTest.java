@@ -143,7 +143,8 @@ class ResultFetchesTest extends ClientCoreFixture {
     @Test
     void unconfirmedResultsAreBufferedUpToALimit() {
         core = new ClientCore(
-                new ClientCoreConfig(0, Members.initial(4), 0, 64, 4, 1, 64, 50, 400, 2, 25, 1_024, 12 * 25_000, 0, 10),
+                new ClientCoreConfig(
+                        0, Members.initial(4), 0, 64, 4, 1, 64, 50, 400, 2, 25, 1_024, 12 * 25_000, 0, 10, 10_000),
                 EPOCH);
         List<Input> together = List.of(new Input.Submit(1, OP), new Input.Submit(2, OP), new Input.Submit(3, OP));
         core.step(together, effects);

@@ -22,6 +22,7 @@ import io.pbft.protocol.message.OutcomeCertificate;
 import io.pbft.protocol.message.OutcomeRecord;
 import io.pbft.protocol.message.ProposedBatch;
 import io.pbft.protocol.message.Signed;
+import io.pbft.protocol.message.client.ReadRequest.Certification;
 import io.pbft.protocol.message.client.Request;
 import io.pbft.protocol.repair.KeptState;
 import java.util.Collections;
@@ -209,6 +210,7 @@ public sealed interface Effect {
      * Runs a query on the current state and sends the {@link io.pbft.protocol.message.client.ReadReply}.
      *
      * @param upToDate false if the query may run on the last confirmed state instead
+     * @param certification present if the answer is a signed leaf instead
      */
     record RunQuery(
             int client,
@@ -219,8 +221,32 @@ public sealed interface Effect {
             Bytes operation,
             Rights permissions,
             Ownership ownership,
-            boolean upToDate)
+            boolean upToDate,
+            Optional<Certification> certification)
             implements Effect {
+        public RunQuery(
+                int client,
+                long nonce,
+                long seq,
+                long timeMillis,
+                boolean fullResult,
+                Bytes operation,
+                Rights permissions,
+                Ownership ownership,
+                boolean upToDate) {
+            this(
+                    client,
+                    nonce,
+                    seq,
+                    timeMillis,
+                    fullResult,
+                    operation,
+                    permissions,
+                    ownership,
+                    upToDate,
+                    Optional.empty());
+        }
+
         public RunQuery(
                 int client,
                 long nonce,
@@ -238,7 +264,17 @@ public sealed interface Effect {
 
         /** Returns this query for a different state. */
         public RunQuery at(long otherSeq, long otherMillis, Rights rights, Ownership owners) {
-            return new RunQuery(client, nonce, otherSeq, otherMillis, fullResult, operation, rights, owners, upToDate);
+            return new RunQuery(
+                    client,
+                    nonce,
+                    otherSeq,
+                    otherMillis,
+                    fullResult,
+                    operation,
+                    rights,
+                    owners,
+                    upToDate,
+                    certification);
         }
     }
 

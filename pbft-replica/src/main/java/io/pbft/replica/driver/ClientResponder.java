@@ -1,13 +1,17 @@
 package io.pbft.replica.driver;
 
+import io.pbft.crypto.Digest;
+import io.pbft.protocol.Era;
 import io.pbft.protocol.NodeId;
 import io.pbft.protocol.codec.Codec;
 import io.pbft.protocol.message.Message;
+import io.pbft.protocol.message.client.ReadRequest.Certification;
 import io.pbft.replica.core.Config;
 import io.pbft.replica.core.Core;
 import io.pbft.replica.core.Effect;
 import io.pbft.replica.core.Input;
 import io.pbft.replica.outcome.HeldResponses;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.function.BooleanSupplier;
 
@@ -23,6 +27,10 @@ final class ClientResponder {
     private final BooleanSupplier isHalted;
     private final ReplySealer replySealer;
     private final HeldResponses held;
+    private final Era era;
+
+    /** The answers to certified reads that may be revealed, and that will share the next signature. */
+    private final List<Effect.UnsignedReply> unsignedReads = new ArrayList<>();
 
     /**
      * The highest sequence number for which replies were sent or held. Further replies up to this number answer
@@ -36,6 +44,7 @@ final class ClientResponder {
 
     ClientResponder(Config config, Core core, ReplicaDriver.Dependencies dependencies, BooleanSupplier isHalted) {
         this.core = core;
+        this.era = config.era();
         this.dependencies = dependencies;
         this.isHalted = isHalted;
         this.replySealer = new ReplySealer(config.self(), dependencies.sealer());
@@ -52,6 +61,49 @@ final class ClientResponder {
                     client.index(),
                     Codec.encodeShared(message).size(),
                     () -> dependencies.outbox().send(client, message));
+        }
+    }
+
+    /** Queues the answer to a certified read for {@link #signReads}, once the queried state is confirmed. */
+    void certify(Effect.RunQuery query, Certification read, Input.Result result) {
+        // The fields are those of a ReadLeaf.
+        Effect.UnsignedReply answer = new Effect.UnsignedReply(
+                query.client(),
+                query.nonce(),
+                read.nonceLow(),
+                era.number(),
+                read.timeMillis(),
+                Digest.of(query.operation()),
+                result.outcome(),
+                result.content(),
+                true);
+        Runnable queue = () -> {
+            unsignedReads.add(answer);
+            if (unsignedReads.size() == ReplySealer.REPLY_ITEMS_MAX) {
+                signReads();
+            }
+        };
+        if (query.seq() < firstHeldSeq()) {
+            queue.run();
+        } else {
+            held.add(
+                    query.seq(),
+                    query.client(),
+                    REPLY_OVERHEAD_BYTES + result.content().size(),
+                    queue);
+        }
+    }
+
+    /** Signs the queued answers with one signature. Only the era of the signed view matters to a certificate. */
+    void signReads() {
+        if (!unsignedReads.isEmpty()) {
+            Effect.SendReplies answers = new Effect.SendReplies(era.firstView(), unsignedReads);
+            unsignedReads.clear();
+            dependencies.replyExecutor().execute(() -> {
+                if (!isHalted.getAsBoolean()) {
+                    replySealer.seal(answers, true, dependencies.outbox()::send);
+                }
+            });
         }
     }
 

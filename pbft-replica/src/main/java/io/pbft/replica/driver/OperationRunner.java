@@ -22,6 +22,7 @@ import io.pbft.protocol.membership.ServiceChange;
 import io.pbft.protocol.membership.SettingsChange;
 import io.pbft.protocol.membership.TimerCancellation;
 import io.pbft.protocol.message.client.LogBinding;
+import io.pbft.protocol.message.client.ReadRequest.Certification;
 import io.pbft.protocol.repair.KeptState;
 import io.pbft.replica.Operation;
 import io.pbft.replica.Releases;
@@ -543,7 +544,7 @@ final class OperationRunner {
                 query.operation(),
                 query.client(),
                 query.seq(),
-                query.timeMillis(),
+                query.certification().map(Certification::timeMillis).orElse(query.timeMillis()),
                 Digest.ZERO,
                 query.permissions(),
                 Limits.RESULT_BYTES_MAX,

@@ -47,6 +47,13 @@ final class ReadThrottle {
      */
     static final long CHEAP_QUERY_STEPS = 50_000;
 
+    /**
+     * The step limit of a jar's certified query, which is charged at most twice as much, and so always counts as short.
+     * Many callers may share one client, and a certificate needs the primary whenever a backup is down. Replicas must agree
+     * on which queries exceed this limit, so it must not change between releases.
+     */
+    static final long CERTIFIED_QUERY_STEPS = 200_000;
+
     private static final int LONG_QUERY_WEIGHT = 3;
 
     /**

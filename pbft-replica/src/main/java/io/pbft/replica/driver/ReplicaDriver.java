@@ -41,6 +41,7 @@ import io.pbft.replica.core.ReplicaReport;
 import io.pbft.replica.core.Reservation;
 import io.pbft.replica.core.replicated.SystemEntry;
 import io.pbft.replica.host.MissingJarError;
+import io.pbft.replica.host.limits.HostContext;
 import io.pbft.replica.journal.PromiseSealer;
 import io.pbft.replica.limits.CallWork;
 import io.pbft.replica.outcome.ConfirmedState;
@@ -161,6 +162,7 @@ public final class ReplicaDriver {
     private final Effects stepEffects = new Effects();
     private final RecentBatches recentBatches = new RecentBatches();
     private boolean drainingQueues;
+    private boolean isCollectingReads;
     private boolean mayHaveUnsyncedOutcome;
 
     /** Volatile because the reply executor also reads it. */
@@ -231,11 +233,25 @@ public final class ReplicaDriver {
         drainingQueues = true;
         try {
             drainQueues();
+            if (!isCollectingReads) {
+                responder.signReads();
+            }
         } catch (Throwable cause) {
             halt(cause);
         } finally {
             drainingQueues = false;
         }
+    }
+
+    /** Runs code that calls {@link #handle} repeatedly, and then signs the answers to all its certified reads together. */
+    public void sharingSignatures(Runnable inputs) {
+        isCollectingReads = true;
+        try {
+            inputs.run();
+        } finally {
+            isCollectingReads = false;
+        }
+        responder.signReads();
     }
 
     /** Halts the driver permanently. Only the first cause is reported. Must be called on the driver's thread. */
@@ -694,7 +710,9 @@ public final class ReplicaDriver {
     private int runQuery(Effect.RunQuery query, StateView state) {
         Input.Result result;
         try {
-            result = queryRunner.query(query, state);
+            result = query.certification().isPresent()
+                    ? HostContext.runWithin(ReadThrottle.CERTIFIED_QUERY_STEPS, () -> queryRunner.query(query, state))
+                    : queryRunner.query(query, state);
         } catch (MissingJarError e) {
             // The replica does not halt, because a state transfer may take it past the version that it lacks.
             return MISSING_JAR_COST_BYTES;
@@ -705,12 +723,16 @@ public final class ReplicaDriver {
         if (steps > ReadThrottle.CHEAP_QUERY_STEPS) {
             readThrottle.chargeLongQuery(query.client(), steps, core.report().primary());
         }
-        Digest digest = Digest.of(result.content());
-        Optional<Bytes> content = query.fullResult() ? Optional.of(result.content()) : Optional.empty();
-        responder.send(
-                query.seq(),
-                NodeId.client(query.client()),
-                new ReadReply(query.nonce(), query.seq(), query.timeMillis(), result.outcome(), digest, content));
+        if (query.certification().isPresent()) {
+            responder.certify(query, query.certification().get(), result);
+        } else {
+            Digest digest = Digest.of(result.content());
+            Optional<Bytes> content = query.fullResult() ? Optional.of(result.content()) : Optional.empty();
+            responder.send(
+                    query.seq(),
+                    NodeId.client(query.client()),
+                    new ReadReply(query.nonce(), query.seq(), query.timeMillis(), result.outcome(), digest, content));
+        }
         return query.operation().size() + Math.max(result.content().size(), queryMeter.costBytes());
     }
 

@@ -45,6 +45,11 @@ public final class ReplySealer {
 
     /** Signs the replies and passes them to {@code out}, in ascending order of client ID. */
     public void seal(Effect.SendReplies replies, BiConsumer<NodeId, Reply> out) {
+        seal(replies, false, out);
+    }
+
+    /** @param ofReads whether the replies answer certified reads */
+    void seal(Effect.SendReplies replies, boolean ofReads, BiConsumer<NodeId, Reply> out) {
         List<Effect.UnsignedReply> unsignedReplies = replies.replies();
         if (unsignedReplies.isEmpty()) {
             return;
@@ -52,7 +57,7 @@ public final class ReplySealer {
         ReplyTree hashed = replies.tree().orElseGet(() -> ReplyTree.of(unsignedReplies));
         List<ReplyLeaf> leaves = hashed.leaves();
         MerkleTree tree = hashed.tree();
-        Signed<ReplyRoot> root = sealer.seal(new ReplyRoot(replies.view(), tree.root(), tree.size(), self))
+        Signed<ReplyRoot> root = sealer.seal(new ReplyRoot(replies.view(), tree.root(), tree.size(), self, ofReads))
                 .message();
         Map<Integer, List<Integer>> indexesByClient = new TreeMap<>();
         for (int i = 0; i < unsignedReplies.size(); i++) {

@@ -93,6 +93,9 @@ class BoundaryRollbackTest extends ReconfigurableCluster {
 
     private void assertRejectsReads(int id) {
         fromClient(id, new ReadRequest(1, true, true, Bytes.utf8("get")));
+        fromClient(
+                id,
+                ReadRequest.certified(2, new ReadRequest.Certification(3, world.wallMillis(), 0), Bytes.utf8("get")));
         fromClient(id, new FollowRequest(1, 1, Bytes.EMPTY, Bytes.EMPTY, Place.NOW, Long.MAX_VALUE, true, true));
         assertThat(world.node(id).report().ignoredMessages())
                 .containsKeys(

@@ -2,6 +2,8 @@ package io.pbft.replica.core;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.pbft.crypto.Bytes;
+import io.pbft.protocol.NodeId;
 import io.pbft.protocol.Statement;
 import io.pbft.protocol.codec.Codec;
 import io.pbft.protocol.message.Batch;
@@ -12,6 +14,7 @@ import io.pbft.protocol.message.Prepare;
 import io.pbft.protocol.message.Signed;
 import io.pbft.protocol.message.Status;
 import io.pbft.protocol.message.ViewChange;
+import io.pbft.protocol.message.client.ReadRequest;
 import io.pbft.replica.core.checkpoint.IdleCheckpointTrigger;
 import java.util.List;
 import org.junit.jupiter.api.DisplayName;
@@ -163,6 +166,11 @@ class RejoinTest {
                         io.pbft.protocol.NodeId.client(0),
                         new io.pbft.protocol.message.client.ReadRequest(
                                 1, true, true, io.pbft.crypto.Bytes.utf8("read")))));
+        var certification = new ReadRequest.Certification(3, world.wallMillis(), 0);
+        world.step(
+                3,
+                new Input.Received(
+                        world.verified(NodeId.client(0), ReadRequest.certified(2, certification, Bytes.utf8("read")))));
         assertThat(world.node(3).signedStatements).isEmpty();
         assertThat(world.node(3).effects(Effect.RunQuery.class)).isEmpty();
     }

@@ -7,9 +7,15 @@ import io.pbft.checkpoint.State;
 import io.pbft.checkpoint.StateView;
 import io.pbft.crypto.Bytes;
 import io.pbft.crypto.Digest;
+import io.pbft.protocol.MessageType;
 import io.pbft.protocol.Outcome;
+import io.pbft.protocol.ReadLeaf;
+import io.pbft.protocol.Rights;
+import io.pbft.protocol.governance.Ownership;
 import io.pbft.protocol.message.CheckpointCertificate;
 import io.pbft.protocol.message.client.ReadReply;
+import io.pbft.protocol.message.client.ReadRequest;
+import io.pbft.protocol.message.client.Reply;
 import io.pbft.replica.Operation;
 import io.pbft.replica.StateMachine;
 import io.pbft.replica.core.Effect;
@@ -58,6 +64,68 @@ class DriverReadsTest {
                                 "client-1", new ReadReply(12, 4, 400, Outcome.EXECUTED, value, Optional.empty())));
         assertThat(((ReadReply) bench.sent.get(2).message()).outcome()).isEqualTo(Outcome.FAILED);
         assertThat(bench.store.state.entries).containsEntry(Bytes.utf8("k"), Bytes.utf8("v"));
+    }
+
+    private static Effect certified(long nonce, long seq) {
+        var certification = Optional.of(new ReadRequest.Certification(7, 900, 0));
+        return new Effect.RunQuery(
+                1, nonce, seq, 400, true, Bytes.utf8("k"), Rights.ALL, Ownership.NONE, true, certification);
+    }
+
+    @Test
+    void certifiedReadsOfOnePassShareASignature() {
+        DriverFixture bench = new DriverFixture(input -> List.of(certified(((Input.Tick) input).wallMillis(), 4)));
+
+        bench.driver.sharingSignatures(
+                () -> IntStream.range(0, 3).forEach(i -> bench.driver.handle(new Input.Tick(i))));
+
+        Reply reply = (Reply) bench.sent.getFirst().message();
+        assertThat(bench.sent).hasSize(1);
+        assertThat(reply.type()).isEqualTo(MessageType.CERTIFIED_REPLY);
+        assertThat(reply.items()).hasSize(3);
+        assertThat(ReadLeaf.of(reply.items().getLast().leaf()))
+                .isEqualTo(new ReadLeaf(
+                        1, 2, 7, 0, 900, Digest.of(Bytes.utf8("k")), Outcome.EXECUTED, Digest.of(Bytes.EMPTY)));
+    }
+
+    @Test
+    void certifiedReadIsSignedOnlyOnceItsStateIsConfirmed() {
+        DriverFixture bench = DriverFixture.emitting(DriverFixture.IDLE, certified(1, 4));
+        bench.core.firstHeldSeq = 4;
+        bench.driver.handle(TICK);
+        assertThat(bench.sent).isEmpty();
+
+        bench.core.firstHeldSeq = 5;
+        bench.driver.handle(TICK);
+        assertThat(bench.sent).hasSize(1);
+    }
+
+    @Test
+    void failureOfThisReplicaIsNeverCertified() {
+        List<Runnable> failures = List.of(
+                () -> {
+                    throw new OutOfMemoryError();
+                },
+                () -> {
+                    throw new IllegalStateException(new StackOverflowError());
+                });
+        for (Runnable failure : failures) {
+            StateMachine failing = new StateMachine() {
+                @Override
+                public Bytes apply(Operation operation, State state) {
+                    return Bytes.EMPTY;
+                }
+
+                @Override
+                public Bytes query(Operation operation, StateView state) {
+                    failure.run();
+                    return Bytes.EMPTY;
+                }
+            };
+            DriverFixture bench = DriverFixture.emitting(failing, certified(1, 4));
+            bench.driver.handle(TICK);
+            assertThat(bench.sent).isEmpty();
+        }
     }
 
     private static List<ReadReply> readReplies(DriverFixture bench) {

@@ -26,6 +26,9 @@ public final class ScriptedCore implements Core {
     /** The result of {@link #ownership}. */
     public Ownership ownership = Ownership.NONE;
 
+    /** The result of {@link #firstHeldSeq}. */
+    public long firstHeldSeq = Long.MAX_VALUE;
+
     private final Function<Input, List<Effect>> script;
 
     ScriptedCore(Function<Input, List<Effect>> script) {
@@ -36,6 +39,11 @@ public final class ScriptedCore implements Core {
     public void step(Input input, Effects out) {
         inputs.add(input);
         script.apply(input).forEach(out::add);
+    }
+
+    @Override
+    public long firstHeldSeq() {
+        return firstHeldSeq;
     }
 
     @Override

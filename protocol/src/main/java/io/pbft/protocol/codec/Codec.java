@@ -37,6 +37,7 @@ import io.pbft.protocol.message.client.FollowRequest;
 import io.pbft.protocol.message.client.PackedOperations;
 import io.pbft.protocol.message.client.ReadReply;
 import io.pbft.protocol.message.client.ReadRequest;
+import io.pbft.protocol.message.client.ReadRequest.Certification;
 import io.pbft.protocol.message.client.Refusal;
 import io.pbft.protocol.message.client.Reply;
 import io.pbft.protocol.message.client.Reply.Item;
@@ -71,6 +72,9 @@ public final class Codec {
 
     /** The size of a reply item without a result and with an empty path. */
     private static final int REPLY_ITEM_BYTES_MIN = LEAF_BYTES + 1 + Integer.BYTES + Integer.BYTES;
+
+    /** Replaces the flags of a READ-REQUEST, so that a certified read cannot ask a replica to skip its COMMITs. */
+    private static final int CERTIFIED_READ = 4;
 
     private static final MessageType[] TYPE_BY_CODE = new MessageType[256];
     private static final Outcome[] OUTCOME_BY_CODE = new Outcome[256];
@@ -285,15 +289,7 @@ public final class Codec {
                 StatementCodec.putSigned(out, proposed.prePrepare());
                 proposed.batch().put(out);
             }
-            case ReadRequest request -> {
-                out.i64(request.nonce());
-                out.u8((request.upToDate() ? 1 : 0) + (request.era() > 0 ? EraFlag.HAS_ERA : 0));
-                out.bool(request.fullResult());
-                if (request.era() > 0) {
-                    out.i64(request.era());
-                }
-                out.bytes(request.operation());
-            }
+            case ReadRequest request -> putReadRequest(out, request);
             case ReadReply reply -> putReadReply(out, reply);
             case SpreadRequest spread -> StatementCodec.putSigned(out, spread.request());
             case Held held -> out.digest(held.request());
@@ -379,9 +375,32 @@ public final class Codec {
         };
     }
 
+    private static void putReadRequest(WireWriter out, ReadRequest request) {
+        out.i64(request.nonce());
+        if (request.certification().orElse(null)
+                instanceof Certification(long nonceLow, long timeMillis, int repeats)) {
+            out.u8(CERTIFIED_READ);
+            out.i64(nonceLow);
+            out.i64(timeMillis);
+            out.u8(repeats);
+        } else {
+            out.u8((request.upToDate() ? 1 : 0) + (request.era() > 0 ? EraFlag.HAS_ERA : 0));
+            out.bool(request.fullResult());
+            if (request.era() > 0) {
+                out.i64(request.era());
+            }
+        }
+        out.bytes(request.operation());
+    }
+
     private static ReadRequest readReadRequest(WireReader in) {
         long nonce = in.signedI64("nonce");
-        int flags = in.u8("upToDate", 1 + EraFlag.HAS_ERA);
+        int flags = in.u8("upToDate", CERTIFIED_READ);
+        if (flags == CERTIFIED_READ) {
+            Certification certification = new Certification(
+                    in.i64("nonceLow"), in.i64("timeMillis"), in.u8("repeats", Certification.REPEATS_MAX));
+            return ReadRequest.certified(nonce, certification, in.bytes("operation", Limits.OPERATION_BYTES_MAX));
+        }
         boolean full = in.bool("full");
         long era = EraFlag.readEra(in, flags);
         return new ReadRequest(

@@ -383,7 +383,7 @@ class CodecTest {
                 frame(MessageType.REFUSAL, out -> {
                     out.i64(1);
                     out.i64(1);
-                    out.u8(3);
+                    out.u8(4);
                 }),
                 Reason.UNKNOWN_CODE);
         byte[] status = Codec.encode(new Status(1, false, 1, 1, false));

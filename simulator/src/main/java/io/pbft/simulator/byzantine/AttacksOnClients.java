@@ -72,7 +72,8 @@ final class AttacksOnClients {
             if (message instanceof Reply reply && context.shouldMisbehave(0.9, to, messageHash(message))) {
                 ReplyRoot honest = reply.root().statement();
                 long view = falseView(honest.view(), context.randomBits(messageHash(message), to.index()), context);
-                ReplyRoot forgedRoot = new ReplyRoot(view, honest.root(), honest.leaves(), context.self());
+                ReplyRoot forgedRoot =
+                        new ReplyRoot(view, honest.root(), honest.leaves(), context.self(), honest.ofReads());
                 context.sendForged(to, new Reply(context.sign(forgedRoot), reply.items()));
             } else if (message instanceof ReadReply read && context.shouldMisbehave(0.9, to, messageHash(message))) {
                 long offset = Long.remainderUnsigned(context.randomBits(messageHash(message), to.index()), 7) - 4;

@@ -130,8 +130,10 @@ final class ReplicaBehaviours {
             for (int i = 0; i < leaves.size(); i++) {
                 items.add(new Reply.Item(leaves.get(i), Optional.of(result), i, tree.path(i)));
             }
-            long view = reply.root().statement().view();
-            return new Reply(sign.apply(new ReplyRoot(view, tree.root(), tree.size(), replica)), items);
+            ReplyRoot honest = reply.root().statement();
+            return new Reply(
+                    sign.apply(new ReplyRoot(honest.view(), tree.root(), tree.size(), replica, honest.ofReads())),
+                    items);
         }
     }
 
@@ -170,6 +172,13 @@ final class ReplicaBehaviours {
 
         @Override
         void onSend(NodeId to, Message message, BehaviourContext context) {
+            if (message instanceof Reply certified
+                    && certified.root().statement().ofReads()
+                    && context.shouldMisbehave(1, to, messageHash(message))) {
+                context.sendForged(
+                        to, FalseReply.withResult(certified, EMPTY_RESULT, 0, context.self(), context::sign));
+                return;
+            }
             if (!(message instanceof ReadReply reply)) {
                 context.forward(to, message);
                 return;
@@ -235,7 +244,7 @@ final class ReplicaBehaviours {
                 Reply falsified = FalseReply.falsify(reply, context);
                 for (int other = 0; other < context.replicaCount(); other++) {
                     ReplyRoot own = falsified.root().statement();
-                    ReplyRoot root = new ReplyRoot(own.view(), own.root(), own.leaves(), other);
+                    ReplyRoot root = new ReplyRoot(own.view(), own.root(), own.leaves(), other, own.ofReads());
                     context.sendForged(
                             to, new Reply(new Signed<>(root, falsified.root().signature()), falsified.items()));
                 }

@@ -32,7 +32,7 @@ public enum Check {
     REPLAY(true),
     /** At every checkpoint, correct replicas have the same state, and it matches a replay of the log. */
     CHECKPOINTS(true),
-    /** Every receipt that a client accepts can be verified by a third party. */
+    /** Every receipt and certificate that a client accepts can be verified, and every possible certificate is fresh and true. */
     RECEIPTS(true),
     /** Stored evidence is verifiable on its own and never accuses a correct replica. */
     EVIDENCE(true),

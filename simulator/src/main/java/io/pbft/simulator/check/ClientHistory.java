@@ -57,6 +57,9 @@ public final class ClientHistory {
     private final TreeMap<Long, Invocation> invocations = new TreeMap<>();
     private long highestReplySeq;
 
+    /** The values of each key, once {@link #checkByReplay} has run. */
+    private final Map<String, List<ValueVersion>> versions = new HashMap<>();
+
     /** Whether a true result may reach a client before any correct replica has executed the operation. */
     private final boolean clientsMayBeAhead;
 
@@ -173,7 +176,7 @@ public final class ClientHistory {
     void checkByReplay(List<Effect.Execute> agreed) {
         Map<Long, Long> seqByCall = new HashMap<>();
         Map<Long, KeyModel.Response> replies = new HashMap<>();
-        Map<String, List<ValueVersion>> versions = new HashMap<>();
+        versions.clear();
         for (Effect.Execute batch : agreed) {
             ResultBudget.Meter meter = batch.budget().newMeter();
             for (Effect.OperationCall call : batch.calls()) {
@@ -184,7 +187,7 @@ public final class ClientHistory {
             if (record.response.isPresent()
                     && record.isFastRead()
                     && !mayBeAheadOfLog(record, seqByCall, agreed.size())) {
-                checkFastRead(record, versions.getOrDefault(record.call.key(), List.of()));
+                checkFastRead(record);
             }
         }
         checkOrderedReplies(seqByCall, replies);
@@ -301,20 +304,34 @@ public final class ClientHistory {
      * Checks an unordered read. It must match a state between the last reply before its invocation and the last
      * execution before its return.
      */
-    private void checkFastRead(Invocation record, List<ValueVersion> versions) {
+    private void checkFastRead(Invocation record) {
         String actual = record.response.map(KeyModel.Response::text).orElse("");
-        boolean possible = false;
-        for (int i = -1; i < versions.size(); i++) {
-            long from = i < 0 ? 0 : versions.get(i).seq;
-            long to = i + 1 < versions.size() ? versions.get(i + 1).seq - 1 : Long.MAX_VALUE;
-            Optional<String> value = i < 0 ? Optional.empty() : versions.get(i).value;
-            // A value that was overwritten in the same batch was never visible, and has from > to.
-            possible |= Math.max(from, record.minSeq) <= Math.min(to, record.lastExecutedAtReturn)
-                    && isReadResultOf(value, actual);
-        }
-        if (!possible) {
+        if (!hadResult(record.call.key(), actual, record.minSeq, record.lastExecutedAtReturn)) {
             reportRead(record);
         }
+    }
+
+    /** Returns whether a read of the key has this result in some replayed state from {@code minSeq} to {@code maxSeq}. */
+    boolean hadResult(String key, String actual, long minSeq, long maxSeq) {
+        List<ValueVersion> ofKey = versions.getOrDefault(key, List.of());
+        boolean possible = false;
+        for (int i = -1; i < ofKey.size(); i++) {
+            long from = i < 0 ? 0 : ofKey.get(i).seq;
+            long to = i + 1 < ofKey.size() ? ofKey.get(i + 1).seq - 1 : Long.MAX_VALUE;
+            Optional<String> value = i < 0 ? Optional.empty() : ofKey.get(i).value;
+            // A value that was overwritten in the same batch was never visible, and has from > to.
+            possible |= Math.max(from, minSeq) <= Math.min(to, maxSeq) && isReadResultOf(value, actual);
+        }
+        return possible;
+    }
+
+    /** Returns the highest sequence number in a reply that a client accepted before this time. */
+    long highestSeqAcknowledgedBefore(long micros) {
+        return invocations.values().stream()
+                .filter(call -> call.returnedAt < micros)
+                .mapToLong(call -> call.seq)
+                .max()
+                .orElse(0);
     }
 
     private static boolean isReadResultOf(Optional<String> value, String actual) {

@@ -215,7 +215,10 @@ final class DurableStateCheck {
     /** Checks an effect that a correct replica's core emitted. */
     public void onEffect(int replica, Effect effect) {
         if (effect instanceof Effect.RunQuery query) {
-            Long committed = stateOf(replica).commitSeqByRead.remove(new ReadId(query.client(), query.nonce()));
+            ReadId read = new ReadId(query.client(), query.nonce());
+            Map<ReadId, Long> arrivals = stateOf(replica).commitSeqByRead;
+            // A certified read has several answers, and its first arrival is the bound for all of them.
+            Long committed = query.certification().isPresent() ? arrivals.get(read) : arrivals.remove(read);
             require(
                     committed == null || query.seq() >= committed,
                     () -> "replica " + replica + " served a read of client " + query.client() + " at sequence number "

@@ -56,6 +56,7 @@ public final class RunCheckers implements RunObserver {
     private final PromiseCheck promiseCheck;
     private final DurableStateCheck durableStateCheck;
     private final FastReadCheck fastReadCheck;
+    private final CertifiedReadCheck certifiedReadCheck;
     private final FairnessCheck fairnessCheck;
     private final TimerCheck timerCheck;
     private final BudgetCheck budgetCheck;
@@ -117,6 +118,7 @@ public final class RunCheckers implements RunObserver {
                         replicas.apply(replica).journalDisk().containsOrReserves(kind, seq, view));
         this.durableStateCheck = new DurableStateCheck(findings);
         this.fastReadCheck = new FastReadCheck(findings);
+        this.certifiedReadCheck = new CertifiedReadCheck(findings, options.faultyReplicas());
         this.fairnessCheck = new FairnessCheck(findings);
         this.timerCheck = new TimerCheck(findings);
         this.budgetCheck = new BudgetCheck(findings);
@@ -262,6 +264,9 @@ public final class RunCheckers implements RunObserver {
             linearizabilityDecided = history.checkLinearizable();
             findings.markActiveIf(linearizabilityDecided && history.replyCount() > 0, Check.LINEARIZABILITY);
             history.checkByReplay(orderCheck.agreedLog());
+            if (!moreThanFFaulty && !trustsFaultyReplica(options)) {
+                certifiedReadCheck.checkAgainst(history);
+            }
             logReplayCheck.replayAndCompare(orderCheck.agreedLog(), checkpointCheck, boundaryCheck::isCheckpoint);
         }
         for (ReplicaNode replica : replicas) {
@@ -484,6 +489,12 @@ public final class RunCheckers implements RunObserver {
     public void onSent(int replica, Message message) {
         if (message instanceof ReadReply reply) {
             fastReadCheck.onCorrectReply(reply);
+        } else if (message instanceof Reply reply && reply.root().statement().ofReads()) {
+            Config config = replicas.apply(replica).config();
+            long skewMillis = config.parameters().clockSkewMillis();
+            long aheadMillis = latestClockMillis() - World.START_WALL_MILLIS - world.now() / 1_000;
+            certifiedReadCheck.onSigned(
+                    replica, config.era().members(), reply, skewMillis + Math.max(skewMillis, aheadMillis));
         } else if (message instanceof Reply reply) {
             reply.items().forEach(item -> fastReadCheck.onRevealed(item.leaf().seq()));
         }
@@ -621,6 +632,7 @@ public final class RunCheckers implements RunObserver {
         }
         if (fast) {
             fastReadCheck.onStarted(call.number());
+            certifiedReadCheck.onStarted(call);
         }
         history.onInvoked(client, call, fast, world.now());
     }

@@ -17,7 +17,8 @@ final class Scenario {
     record OptionPart(String option, String value) {}
 
     private static final List<String> OUTPUT_OPTIONS = List.of("--json", "--report", "--trace", "--minimize");
-    private static final List<String> SWITCHES = List.of("--json", "--minimize", "--codec", "--confirm-outcomes");
+    private static final List<String> SWITCHES =
+            List.of("--json", "--minimize", "--codec", "--confirm-outcomes", "--certified-reads");
 
     private final List<OptionPart> parts;
 

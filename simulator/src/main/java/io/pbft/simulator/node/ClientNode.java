@@ -200,7 +200,7 @@ public final class ClientNode implements SimNetwork.Endpoint {
     private void scheduleTick() {
         world.eventQueue().scheduleAfter(world.options().parameters().tickMillis() * 1_000L, () -> {
             onTick.run();
-            process.step(new Input.Tick());
+            process.step(new Input.Tick(process.wallMillis()));
             if (!isDone() || subscriber.isPresent()) {
                 scheduleTick();
             }
@@ -239,11 +239,19 @@ public final class ClientNode implements SimNetwork.Endpoint {
         world.trace().recordEvent(fast ? "read" : "ask", name(), call.number(), 0, operation.toUtf8());
         if (fast) {
             fastReadTickets.add(call.number());
-            process.step(new Input.Read(call.number(), operation, true, needsExactSeq(call.number())));
+            process.step(unorderedRead(call.number(), operation));
         } else {
             process.step(new Input.Submit(call.number(), operation, call.isRead()));
         }
         scheduleSubmit();
+    }
+
+    private Input unorderedRead(long number, Bytes operation) {
+        if (!world.options().certifiedReads()) {
+            return new Input.Read(number, operation, true, needsExactSeq(number));
+        }
+        long nonce = world.keyedRandom().randomBits(RandomDecisionKind.WORKLOAD, number, 7) >>> 1;
+        return new Input.CertifiedRead(number, operation, nonce, number, process.wallMillis());
     }
 
     @Override
@@ -285,6 +293,23 @@ public final class ClientNode implements SimNetwork.Endpoint {
         }
 
         @Override
+        public void onCertifiedReply(long ticket, AgreedReply reply) {
+            if (correct) {
+                ReceiptCheck.certificateProblems(
+                                Objects.requireNonNull(inFlightCalls.get(ticket)),
+                                reply,
+                                process.verifier(),
+                                world.options().quorum())
+                        .forEach(fault -> observer.onBadReceipt(index, fault));
+            }
+            boolean failed = reply.leaf().outcome() == Outcome.FAILED;
+            finishCall(
+                    ticket,
+                    Optional.of(new KeyModel.Response(failed, reply.result().toUtf8())),
+                    0);
+        }
+
+        @Override
         public void onFailure(long ticket, CallFailure failure) {
             onCallFailed(ticket, failure);
         }
@@ -322,7 +347,8 @@ public final class ClientNode implements SimNetwork.Endpoint {
     private void onCallFailed(long ticket, CallFailure failure) {
         world.hitProbe("failed " + failure);
         switch (failure) {
-            case NOT_SENT, OVERLOADED, READ_UNANSWERED, READ_UNCONFIRMED -> withdrawUnexecutedCall(ticket);
+            case NOT_SENT, OVERLOADED, READ_UNANSWERED, READ_UNCONFIRMED, READ_UNSUPPORTED, READ_CLOCK_SKEW ->
+                withdrawUnexecutedCall(ticket);
             case UNKNOWN, SESSION_LOST, GIVEN_UP -> finishCall(ticket, Optional.empty(), 0);
         }
     }

@@ -36,6 +36,10 @@ final class ClientProcess {
 
         void onReadReply(long ticket, Effect.CompleteRead read);
 
+        default void onCertifiedReply(long ticket, AgreedReply reply) {
+            throw new IllegalStateException("this client sends no certified reads");
+        }
+
         void onFailure(long ticket, CallFailure failure);
 
         /** Receives the effects that concern event subscriptions. */
@@ -98,8 +102,13 @@ final class ClientProcess {
 
     /** Derives a session epoch from the clock, as a real client does. */
     private long newSessionEpoch() {
-        long clock = World.START_WALL_MILLIS + world.options().clientClockAheadMillis(index, world.now());
-        return newSessionEpoch(clock + world.now() / 1_000 + sessionCount);
+        return newSessionEpoch(wallMillis() + sessionCount);
+    }
+
+    long wallMillis() {
+        return World.START_WALL_MILLIS
+                + world.options().clientClockAheadMillis(index, world.now())
+                + world.now() / 1_000;
     }
 
     /**
@@ -213,6 +222,7 @@ final class ClientProcess {
             case Effect.SendUnsigned e -> callbacks.send(e.to(), e.message());
             case Effect.CompleteOperation e -> callbacks.onReply(e.ticket(), e.reply());
             case Effect.CompleteRead e -> callbacks.onReadReply(e.ticket(), e);
+            case Effect.CompleteCertifiedRead e -> callbacks.onCertifiedReply(e.ticket(), e.reply());
             case Effect.FailCall e -> callbacks.onFailure(e.ticket(), e.failure());
             case Effect.RequestNewSession e -> {
                 world.hitProbe("session ended: " + e.reason());

@@ -93,6 +93,7 @@ final class EventSubscriber {
                     Effect.SendUnsigned _,
                     Effect.CompleteOperation _,
                     Effect.CompleteRead _,
+                    Effect.CompleteCertifiedRead _,
                     Effect.FailCall _,
                     Effect.RequestNewSession _ -> {}
         }

@@ -3,7 +3,10 @@ package io.pbft.simulator.node;
 import io.pbft.client.core.AgreedReply;
 import io.pbft.crypto.Digest;
 import io.pbft.crypto.MerkleTree;
+import io.pbft.protocol.Era;
 import io.pbft.protocol.Quorum;
+import io.pbft.protocol.ReadLeaf;
+import io.pbft.protocol.ReplyRoot;
 import io.pbft.protocol.Verifier;
 import io.pbft.protocol.codec.Codec;
 import io.pbft.simulator.workload.Call;
@@ -42,6 +45,22 @@ final class ReceiptCheck {
         }
         if (replicas.size() < quorum.weak()) {
             faults.add("only replicas " + replicas + " signed the result of `" + call + "`");
+        }
+        return faults;
+    }
+
+    /** Like {@link #problems}, but for a certificate, which a quorum must have signed as a read in the leaf's era. */
+    static List<String> certificateProblems(Call call, AgreedReply reply, Verifier verifier, Quorum quorum) {
+        List<String> faults = problems(call, reply, verifier, quorum);
+        long signers = reply.attestations().stream()
+                .map(attestation -> attestation.root().statement())
+                .filter(root -> root.ofReads()
+                        && Era.of(root.view()) == ReadLeaf.of(reply.leaf()).era())
+                .map(ReplyRoot::replica)
+                .distinct()
+                .count();
+        if (signers < quorum.quorum()) {
+            faults.add("only " + signers + " replicas certified the result of `" + call + "` in its era");
         }
         return faults;
     }

@@ -79,8 +79,18 @@ public final class MessageHash {
             case Reply(var root, var items) -> mix(type, fold(of(root.statement()), items, MessageHash::addItem));
             case ReplyFetch(long epoch, long number) -> mix(type, epoch, number);
             case Refusal(long epoch, long number, var reason) -> mix(type, epoch, number, reason.code());
-            case ReadRequest(long nonce, boolean upToDate, boolean fullResult, var operation, long era) ->
-                addDetail(mix(type, nonce, bits(upToDate, fullResult), of(operation)), era);
+            case ReadRequest(
+                    long nonce,
+                    boolean upToDate,
+                    boolean fullResult,
+                    var operation,
+                    long era,
+                    var certified) ->
+                addDetail(
+                        mix(type, nonce, bits(upToDate, fullResult), of(operation)),
+                        certified
+                                .map(read -> mix(read.nonceLow(), read.timeMillis(), read.repeats()))
+                                .orElse(era));
             case ReadReply(long nonce, long seq, long time, var outcome, var digest, var result) ->
                 mix(type, mix(nonce, seq, time, outcome.code()), digest.prefix(), bit(result.isPresent()));
             case Status(

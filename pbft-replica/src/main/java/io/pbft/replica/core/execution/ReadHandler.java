@@ -11,6 +11,7 @@ import io.pbft.protocol.message.CheckpointCertificate;
 import io.pbft.protocol.message.client.LogBinding;
 import io.pbft.protocol.message.client.ReadReply;
 import io.pbft.protocol.message.client.ReadRequest;
+import io.pbft.protocol.message.client.Refusal;
 import io.pbft.replica.core.Effect;
 import io.pbft.replica.core.Effects;
 import io.pbft.replica.core.IgnoreReason;
@@ -24,17 +25,22 @@ import java.util.Optional;
  */
 public final class ReadHandler {
     private static final Bytes ERA_QUERY = new AdminOperation.ReadEraStatus().encode();
+    private static final int REPEATED_READS_DIVISOR = 8;
 
     private final ReplicaState state;
     private final Registry registry;
     private final Execution execution;
     private final WaitingReads waitingReads;
 
+    /** The certified reads to answer again. Behind a read that waits for several batches, they would skip states. */
+    private final WaitingReads repeatedReads;
+
     public ReadHandler(ReplicaState state, Registry registry, Execution execution) {
         this.state = state;
         this.registry = registry;
         this.execution = execution;
         this.waitingReads = new WaitingReads(state.config.heap().reads());
+        this.repeatedReads = new WaitingReads(state.config.heap().reads() / REPEATED_READS_DIVISOR);
     }
 
     /**
@@ -47,9 +53,14 @@ public final class ReadHandler {
             state.countIgnored(IgnoreReason.READ_WHILE_REJOINING);
         } else if (client.index() >= Administrators.FIRST_ID) {
             serveEraQuery(client, request, out);
-        } else if (state.mayEraHaveEnded() || !registry.reconfiguration().mayReadFromEra(request.era())) {
+        } else if (state.mayEraHaveEnded() || !isForThisEra(request)) {
             // The client would count replies from two eras and could miss decisions of the later era.
             state.countIgnored(IgnoreReason.READ_ACROSS_ERA_BOUNDARY);
+        } else if (!isTimely(request)) {
+            // Before its first tick, the replica cannot tell whose clock is wrong.
+            if (state.wallMillis() > 0) {
+                out.add(new Effect.Send(client, Refusal.ofCertifiedRead(request.nonce())));
+            }
         } else if (!execution.isExecutingBatch()
                 && !state.isTransferringState()
                 && state.lastExecuted() >= requiredSeq(request)) {
@@ -62,6 +73,18 @@ public final class ReadHandler {
                 state.countIgnored(IgnoreReason.READ_QUEUE_FULL);
             }
         }
+    }
+
+    /** The answer to a certified read names this replica's era, from which an outdated client learns of it. */
+    private boolean isForThisEra(ReadRequest request) {
+        return request.certification().isPresent() || registry.reconfiguration().mayReadFromEra(request.era());
+    }
+
+    /** A certificate with a later time would look fresh for too long, and one with an earlier time would backdate the state. */
+    private boolean isTimely(ReadRequest request) {
+        return request.certification()
+                .map(read -> Math.abs(read.timeMillis() - state.wallMillis()) <= state.parameters.clockSkewMillis())
+                .orElse(true);
     }
 
     /**
@@ -116,6 +139,14 @@ public final class ReadHandler {
                 read = waitingReads.poll(state.lastExecuted())) {
             runQuery(read.client(), read.request(), out);
         }
+        for (var read = repeatedReads.poll(state.lastExecuted());
+                read != null;
+                read = repeatedReads.poll(state.lastExecuted())) {
+            // In an idle cluster, the next batch may follow much later.
+            if (isTimely(read.request()) && readPermissions(read.client()).isPresent()) {
+                runQuery(read.client(), read.request(), out);
+            }
+        }
     }
 
     private void runQuery(int reader, ReadRequest request, Effects out) {
@@ -142,7 +173,11 @@ public final class ReadHandler {
                 request.operation(),
                 registry.permissions(reader),
                 registry.ownership(),
-                request.upToDate()));
+                request.upToDate(),
+                request.certification()));
+        request.nextRepeat()
+                .ifPresent(next ->
+                        repeatedReads.add(new WaitingReads.PendingRead(state.lastExecuted() + 1, reader, next)));
     }
 
     /** Implements {@link io.pbft.replica.core.Core#mayRead}, consistently with {@link #onRead} and {@link #runQuery}. */

@@ -94,10 +94,9 @@ public final class Agreement {
 
     public void rejectRequest(NodeId from, Request request, Refusal.Reason reason, Effects out) {
         state.countIgnored(
-                switch (reason) {
-                    case OVERLOADED -> IgnoreReason.REQUEST_QUEUE_FULL;
-                    case SESSION_EXPIRED -> IgnoreReason.REQUEST_SESSION_EXPIRED;
-                });
+                reason == Refusal.Reason.OVERLOADED
+                        ? IgnoreReason.REQUEST_QUEUE_FULL
+                        : IgnoreReason.REQUEST_SESSION_EXPIRED);
         if (from.isClient()) {
             out.add(new Effect.Send(from, new Refusal(request.epoch(), request.firstNumber(), reason)));
         }

@@ -11,6 +11,8 @@ import java.util.function.Supplier;
 
 /** Holds everything that the host knows about the call that one thread is running. */
 public final class HostContext implements CallContext {
+    private static final long NO_STEP_LIMIT = Long.MAX_VALUE / 2;
+
     final ServiceCallTracker tracker = new ServiceCallTracker();
     private final CallWork work = new CallWork();
 
@@ -18,6 +20,9 @@ public final class HostContext implements CallContext {
     WorkMeter meter = WorkMeter.unlimited();
 
     boolean isInJar;
+
+    /** Lowers the step limit of every jar. */
+    long stepsMax = NO_STEP_LIMIT;
 
     private ClusterRules clusterRules = ClusterRules.DEFAULT;
 
@@ -54,6 +59,17 @@ public final class HostContext implements CallContext {
             return code.get();
         } finally {
             context.clusterRules = outer;
+        }
+    }
+
+    /** Runs a call in which no jar may exceed {@code steps}, whatever its own limit is. */
+    public static <T> T runWithin(long steps, Supplier<T> code) {
+        HostContext context = ofThisThread();
+        context.stepsMax = steps;
+        try {
+            return code.get();
+        } finally {
+            context.stepsMax = NO_STEP_LIMIT;
         }
     }
 

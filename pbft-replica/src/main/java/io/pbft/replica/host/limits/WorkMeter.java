@@ -111,7 +111,8 @@ public final class WorkMeter {
     }
 
     private static WorkMeter of(JarRules rules, int factor) {
-        return new WorkMeter(rules.limits().steps() * factor, rules.limits().depth(), rules.level());
+        long steps = Math.min(rules.limits().steps() * factor, HostContext.ofThisThread().stepsMax);
+        return new WorkMeter(steps, rules.limits().depth(), rules.level());
     }
 
     public static <T> T runMigration(JarRules rules, Supplier<T> code) {
@@ -242,9 +243,11 @@ public final class WorkMeter {
             if (isLimited()) {
                 enclosing.peak = enclosing.peak.max(new Usage(largestCount(), deepest));
                 long agreed = JarBehavior.BUDGETED_STEPS.appliesAt(level) ? agreedSteps : 0;
+                // The charge that exceeds a lowered limit can be huge, for example for an array that was never
+                // allocated.
+                long steps = Math.min(totalSteps() - stepsBefore, 2 * HostContext.ofThisThread().stepsMax);
                 // A call may exceed a limit at different points, so that charge is fixed.
-                CallWork.ofThisThread()
-                        .addMetered(totalSteps() - stepsBefore, exceeded == null ? agreed : WorkBudget.STEPS);
+                CallWork.ofThisThread().addMetered(steps, exceeded == null ? agreed : WorkBudget.STEPS);
             }
         }
     }

@@ -4,6 +4,7 @@ import com.fasterxml.jackson.databind.node.JsonNodeFactory;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import io.micrometer.core.instrument.MeterRegistry;
 import io.micrometer.core.instrument.Timer;
+import io.pbft.protocol.MessageType;
 import io.pbft.protocol.message.Message;
 import io.pbft.protocol.message.Prepare;
 import io.pbft.protocol.message.ProposedBatch;
@@ -48,7 +49,9 @@ final class AgreementTimer {
             startTimingBatch(proposed.prePrepare().statement().seq(), nanos);
         } else if (message instanceof Signed<?> signed && signed.statement() instanceof Prepare prepare) {
             startTimingBatch(prepare.seq(), nanos);
-        } else if (message instanceof Reply reply && !reply.items().isEmpty()) {
+        } else if (message instanceof Reply reply
+                && reply.type() == MessageType.REPLY
+                && !reply.items().isEmpty()) {
             Long since = startNanosBySeq.remove(reply.items().get(0).leaf().seq());
             if (since != null) {
                 timer.record(nanos - since, TimeUnit.NANOSECONDS);

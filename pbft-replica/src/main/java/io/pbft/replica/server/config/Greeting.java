@@ -34,6 +34,7 @@ import java.util.TreeSet;
  * jars=bank 5f0c... 1 2          the services that were loaded from jars; see {@link ServiceBuild}
  * pinned=bank,shop               the services that have pinned jars, and so no longer need those in "jars"
  * reads=monotonic                tells clients that no read returns an earlier state than this process has reached
+ * certifies=reads                tells clients that this replica answers certified reads
  * </pre>
  */
 public final class Greeting {
@@ -70,6 +71,7 @@ public final class Greeting {
         }
         values.remove(LEDGER_KEY, "0");
         values.put("reads", "monotonic");
+        values.put("certifies", "reads");
         values.remove("parameters.preferredPrimary", Integer.toString(ProtocolParameters.NO_PREFERRED_PRIMARY));
         values.put(EXECUTION_PARAMETERS_KEY, ExecutionParametersFile.formatLine(now));
         if (cluster.era().number() > 0) {

@@ -119,6 +119,10 @@ final class CoreLoop {
     }
 
     private void runPass(long waitNanos) {
+        driver.sharingSignatures(() -> handleInputs(waitNanos));
+    }
+
+    private void handleInputs(long waitNanos) {
         inbox.drainCompletions(completions, waitNanos);
         for (Runnable completion : completions) {
             completion.run();

@@ -13,6 +13,11 @@ public record Refusal(long epoch, long number, Reason reason) implements Message
         return new Refusal(READ_EPOCH, nonce & Long.MAX_VALUE, Reason.OVERLOADED);
     }
 
+    /** Returns the hint that the time of a certified read is too far from the replica's clock. */
+    public static Refusal ofCertifiedRead(long nonce) {
+        return new Refusal(READ_EPOCH, nonce, Reason.CLOCK_SKEW);
+    }
+
     public boolean isForRead() {
         return epoch == READ_EPOCH;
     }
@@ -20,7 +25,8 @@ public record Refusal(long epoch, long number, Reason reason) implements Message
     /** The reason, with its wire code. */
     public enum Reason {
         OVERLOADED(1),
-        SESSION_EXPIRED(2);
+        SESSION_EXPIRED(2),
+        CLOCK_SKEW(3);
 
         private final byte code;
 
