@@ -13,6 +13,7 @@ import io.pbft.protocol.ClusterConfig;
 import io.pbft.protocol.Rights;
 import io.pbft.protocol.governance.Action;
 import io.pbft.protocol.governance.Consortium;
+import io.pbft.protocol.governance.Proposal;
 import io.pbft.protocol.service.JarVersion;
 import io.pbft.protocol.service.WorkLimits;
 import java.util.List;
@@ -61,7 +62,12 @@ class AdminOperationTest {
     }
 
     private static AdminOperation proposed(Action action) {
-        return new AdminOperation.SubmitProposal(Consortium.approve(Consortium.propose(CLUSTER, action), "ab"));
+        // The recorded digest includes the cluster ID, whose last byte is the generation.
+        byte[] id = CLUSTER.clusterId().toBytes().toByteArray();
+        id[Digest.SIZE - 1] = (byte) Release.V0_10.generation();
+        Proposal proposal = new Proposal(
+                Digest.copyOf(id, 0, Digest.SIZE), CLUSTER.charter().id(), 1, EXPIRY, List.of(action));
+        return new AdminOperation.SubmitProposal(Consortium.approve(proposal, "ab"));
     }
 
     private static Stream<Class<?>> recordsOf(Class<?> type) {
