@@ -3,6 +3,7 @@ package io.pbft.protocol;
 import static io.pbft.protocol.membership.Registration.OPERATIONS_MAX;
 import static io.pbft.protocol.membership.Registration.PREFIXES_MAX;
 import static io.pbft.protocol.membership.Registration.PREFIX_BYTES_MAX;
+import static io.pbft.protocol.membership.Registration.RECORD_BYTES_MAX;
 
 import io.pbft.crypto.Bytes;
 import java.util.AbstractList;
@@ -29,7 +30,12 @@ public record Rights(boolean readOnly, List<Bytes> prefixes) {
     public static final Rights OBSERVER =
             new Rights(true, List.of(Bytes.fromHex("fffe").concat(Bytes.utf8("pbft.observer"))));
 
-    private static final Pattern OPERATION = Pattern.compile("[a-z0-9-]{1,32}/[\\w$]{1,128}");
+    /**
+     * Accepts every Java identifier. It uses fixed ranges, because the Unicode tables differ between releases of Java. They omit
+     * U+FFFD, which decoding substitutes for invalid bytes, so that a name has only one encoding.
+     */
+    private static final Pattern OPERATION =
+            Pattern.compile("[a-z0-9-]{1,32}/[\\w$\\xa1-\\ud7ff\\ue000-\\ufffc\\x{10000}-\\x{10ffff}]{1,255}");
 
     public Rights {
         prefixes = prefixes instanceof WithOperations ? prefixes : List.copyOf(prefixes);
@@ -58,14 +64,16 @@ public record Rights(boolean readOnly, List<Bytes> prefixes) {
      * Returns a copy that permits only these operations of typed services. Such a client can use no other service, and receives
      * no events. Its other permissions still apply. A cluster accepts the limit from feature level 7 on.
      *
-     * @param operations 1 to 64 names, each of a service and the record of an operation, for example {@code certs/Revoke}
+     * @param operations 1 to 64 names, each of a service and the record of an operation, for example {@code certs/Revoke}. A
+     *     record's name has at most 255 bytes, and needs level 8 unless it consists of up to 128 ASCII characters
      */
     public Rights withOperations(List<String> operations) {
         if (operations.isEmpty() || operations.size() > OPERATIONS_MAX) {
             throw new IllegalArgumentException(operations.size() + " operations: expected 1 to " + OPERATIONS_MAX);
         }
         for (String name : operations) {
-            if (!OPERATION.matcher(name).matches()) {
+            if (!OPERATION.matcher(name).matches()
+                    || Bytes.utf8(name).size() > name.indexOf('/') + 1 + RECORD_BYTES_MAX) {
                 throw new IllegalArgumentException(
                         "expected an operation in the form SERVICE/RECORD, such as certs/Revoke," + " found \""
                                 + name.replaceAll("[^ -~]", "?") + "\"");

@@ -14,6 +14,8 @@ import io.pbft.protocol.wire.WireReader;
 import io.pbft.protocol.wire.WireWriter;
 import java.util.List;
 import java.util.Optional;
+import java.util.stream.IntStream;
+import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
 
 class RightsTest {
@@ -64,6 +66,35 @@ class RightsTest {
     void grantCoversNoOperationOfADifferentService() {
         assertThat(grant(PREFIXED).covers(PREFIXED.withOperations(List.of("certs/Get", "bank/Get"))))
                 .isFalse();
+    }
+
+    @Test
+    void everyCharacterOfAnIdentifierAndTheLongestNameSurviveTheEncoding() {
+        int[] characters = IntStream.rangeClosed(0, Character.MAX_CODE_POINT)
+                .filter(c -> Character.isJavaIdentifierPart(c) && !Character.isIdentifierIgnorable(c))
+                .toArray();
+        Stream<String> names = IntStream.iterate(0, i -> i < characters.length, i -> i + 60)
+                .mapToObj(i -> "certs/" + new String(characters, i, Math.min(60, characters.length - i)));
+
+        Stream.concat(names, Stream.of("s".repeat(32) + "/" + "A".repeat(255))).forEach(name -> {
+            Rights rights = Rights.ALL.withOperations(List.of(name));
+            assertThat(decodeOperation(Bytes.utf8(name))).isEqualTo(rights);
+        });
+    }
+
+    private static Rights decodeOperation(Bytes name) {
+        WireWriter out = new WireWriter();
+        out.list(List.of(name), out::bytes);
+        return Registration.readRights(new WireReader(out.toBytes()), 4, List.of());
+    }
+
+    @Test
+    void nameHasOneEncodingAndNoControlCharacters() {
+        assertThatIllegalArgumentException()
+                .isThrownBy(() -> decodeOperation(Bytes.utf8("certs/Pr").concat(Bytes.fromHex("fc"))));
+        for (String name : List.of("\ud800", "A\n", "A\u009b", "A B", "a/B", "\u00fc".repeat(128))) {
+            assertThatIllegalArgumentException().isThrownBy(() -> PREFIXED.withOperations(List.of("certs/" + name)));
+        }
     }
 
     @Test

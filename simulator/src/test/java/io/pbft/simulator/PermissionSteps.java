@@ -60,10 +60,8 @@ record PermissionSteps(CharterScenario scenario, CharterCluster cluster, Charter
         require(call(client, door(new Door.Open())).equals("true"), "a client cannot call its operation");
         require(call(client, door(new Door.Close())).contains(DENIAL), "a client calls a different operation");
         require(call(client, plain("key")).contains(DENIAL), "a limited client uses an untyped service");
-        call(client, Timer.SERVICE.encode(new Timer.Set("t", Duration.ofMillis(1), door(new Door.Close()))));
-        cluster.sleepUntil(cluster.nowMillis() + 500);
-        Bytes ask = Timer.SERVICE.encode(new Timer.Ask("t"));
-        require(call(client, ask).contains(DENIAL), "a client schedules a different operation");
+        Bytes timer = Timer.SERVICE.encode(new Timer.Set("t", Duration.ofDays(1), door(new Door.Close())));
+        require(call(client, timer).contains(DENIAL), "a limited client stores a timer");
     }
 
     private static Bytes plain(String key) {

@@ -14,6 +14,7 @@ import io.pbft.client.admin.internal.PendingPlan;
 import io.pbft.client.admin.internal.RegistrySnapshot;
 import io.pbft.client.admin.internal.ReservationQueries;
 import io.pbft.client.admin.internal.SettingsQueries;
+import io.pbft.client.admin.internal.review.AsciiText;
 import io.pbft.client.admin.internal.review.ClusterSnapshot;
 import io.pbft.crypto.Bytes;
 import io.pbft.crypto.Digest;
@@ -335,7 +336,9 @@ public final class ConfigCommand implements Callable<Integer> {
                             .collect(Collectors.joining(" or "));
         }
         if (!registration.rights().operations().isEmpty()) {
-            rights += ", only " + String.join(" and ", registration.rights().operations());
+            rights += ", only "
+                    + AsciiText.escape(
+                            String.join(" and ", registration.rights().operations()));
         }
         return nodeName(registration) + "  " + registration.key()
                 + (registration.owner().isEmpty() ? "" : ", owned by " + registration.owner())

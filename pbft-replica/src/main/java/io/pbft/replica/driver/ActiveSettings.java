@@ -385,6 +385,7 @@ final class ActiveSettings {
         return new ClusterRules(
                 isActive(Feature.GUARDED_SERVICES),
                 isActive(Feature.CHECKED_RANGES),
+                isActive(Feature.NO_TIMERS_FOR_LIMITED_CLIENTS),
                 seq >= RESTORED_SEQ_MIN && Feature.FIRST_USE_AFTER_RESTORE.isInitialIn(clusterId),
                 refusesEmbedded());
     }

@@ -42,6 +42,7 @@ import java.util.Set;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.MethodSource;
 
 /** Tests that the replica enforces the permissions of clients, whichever way a service is assembled. */
@@ -275,6 +276,31 @@ class PermissionsTest {
         host.call(issuer, inOneSecond(certs(new Certs.Revoke("b"))));
         assertThat(host.call(issuer, certs(new Certs.Has("b")))).isEqualTo("true");
         assertThat(host.call(issuer, Timer.SERVICE.encode(new Timer.Ask("t")))).contains("may not call Revoke");
+    }
+
+    @Test
+    void limitedClientStoresNoTimerFromLevel8On() {
+        Host host = new Host(8, Timers.over(named("certs", new Certs().create())));
+        Rights checker = only("certs/Has");
+        Bytes ask = Timer.SERVICE.encode(new Timer.Ask("t"));
+
+        for (Bytes payload :
+                List.of(Service.prefix("certs").concat(SECRET), certs(new Certs.Has("x".repeat(10_000))))) {
+            assertThat(host.call(checker, inOneSecond(payload))).startsWith("[NOT_PERMITTED] client 1 may not set");
+            assertThat(host.query(checker, ask)).contains("NONE");
+        }
+        assertThat(host.call(PUBLIC, inOneSecond(SECRET))).contains("WAITING");
+        host.call(checker, Timer.SERVICE.encode(new Timer.Cancel("t")));
+        assertThat(host.query(checker, ask)).contains("NONE");
+    }
+
+    @ParameterizedTest
+    @CsvSource({"7, WAITING", "8, may not set timers in the service certs"})
+    void timerLayerOfAJarKeepsTheRuleOfItsActivation(int level, String result) {
+        Host host = new Host(8, named("certs", jarOfLevel(level, Timers.over(new Certs().create()))));
+
+        assertThat(host.call(only("certs/Has"), Service.prefix("certs").concat(inOneSecond(SECRET))))
+                .contains(result);
     }
 
     static Stream<StateMachine> untypedAssemblies() {

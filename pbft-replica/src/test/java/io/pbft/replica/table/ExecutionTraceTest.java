@@ -22,7 +22,7 @@ import org.junit.jupiter.api.io.TempDir;
  */
 @Tag("slow")
 class ExecutionTraceTest {
-    private static final ClusterRules BELOW_LEVEL_8 = new ClusterRules(true, false, false, false);
+    private static final ClusterRules BELOW_LEVEL_8 = new ClusterRules(true, false, false, false, false);
 
     /** Equal digests prove little unless the cases reach these paths. */
     private static final List<String> PATHS = List.of(

@@ -51,6 +51,11 @@ public interface CallContext extends FormatMeter.Call {
         return true;
     }
 
+    /** Returns whether the timer layer refuses to set a timer for a client that is limited to operations. */
+    default boolean deniesLimitedTimers() {
+        return true;
+    }
+
     /**
      * Returns whether a built-in service must advance its counters at its first use, because the cluster was restored
      * or is a successor. The original cluster may have first used that service after the backup. The restore itself

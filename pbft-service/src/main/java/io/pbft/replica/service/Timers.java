@@ -21,7 +21,8 @@ import java.util.List;
  *
  * <p>A scheduled operation runs as the client that set the timer, with the permissions that the client had at that time. If it
  * fails, it is rolled back, and the timer records the error. In a cluster with a charter, the timers of a revoked client are
- * discarded when they are due. A service needs no layer for its own deadlines; see {@link State#timers}.
+ * discarded when they are due. From feature level 8 on, a client that is limited to operations cannot set a timer. A service
+ * needs no layer for its own deadlines; see {@link State#timers}.
  *
  * <p>From feature level 4 on, these timers fire like a service's own: in a separate transaction at the start of a batch, also in
  * an idle cluster. Before that, or if an outer layer does not forward {@link State#timers}, up to {@value
@@ -175,6 +176,10 @@ public final class Timers implements Layer {
             case Timer.Set set -> {
                 if (operation.rights().readOnly()) {
                     throw new IllegalStateException("client " + operation.client() + " may only read");
+                }
+                // Even a permitted record can carry any data, because no handler checks it until the timer fires.
+                if (Permissions.isLimited(operation) && CallContext.current().deniesLimitedTimers()) {
+                    throw new Denial(operation, "set timers");
                 }
                 status = new TimerTable(state).set(set, operation);
             }

@@ -109,15 +109,17 @@ public record Proposal(Digest clusterId, Digest charterId, long nonce, long expi
         return actions.stream().anyMatch(ActionCodec::isExtended);
     }
 
-    /** Internal. Returns whether the proposal limits a client or a grant to operations. */
+    /** Internal. Returns the feature level that the rights of the proposal's clients and grants need, or 0. */
     @ApiStatus.Internal
     @SuppressWarnings("exports")
-    public boolean limitsOperations() {
+    public int featureLevelOfRights() {
         return actions.stream()
                 .flatMap(action -> action instanceof Action.SetGrant set
                         ? Stream.of(set.grant().rights())
                         : ClientRecord.introducedBy(action).map(ClientRecord::rights).stream())
-                .anyMatch(rights -> !rights.operations().isEmpty());
+                .mapToInt(Registration::featureLevelOf)
+                .max()
+                .orElse(0);
     }
 
     /** Returns the first action if the proposal is made under a grant. */

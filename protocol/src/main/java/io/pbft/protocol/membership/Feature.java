@@ -98,7 +98,13 @@ public enum Feature {
     MIGRATION_GAPS(Release.V0_11),
 
     /** A client is bound to one operation log, and replicas refuse the operations of its other logs. */
-    LOG_BINDINGS(Release.V0_11);
+    LOG_BINDINGS(Release.V0_11),
+
+    /** A limit to operations can name a record with characters outside ASCII, or with more than 128 characters. */
+    UNICODE_OPERATIONS(Release.V0_11),
+
+    /** Outside pinned jars, the timer layer stores no operation for a client that is limited to operations. */
+    NO_TIMERS_FOR_LIMITED_CLIENTS(Release.V0_11);
 
     private final Release release;
 

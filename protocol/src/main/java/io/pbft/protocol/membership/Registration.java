@@ -9,6 +9,7 @@ import io.pbft.protocol.Rights;
 import io.pbft.protocol.wire.WireReader;
 import io.pbft.protocol.wire.WireWriter;
 import java.util.List;
+import java.util.regex.Pattern;
 
 /**
  * The record of a client or an administrator in the replicated state.
@@ -28,6 +29,15 @@ public record Registration(
     private static final int HAS_OPERATIONS_FLAG = 4;
 
     public static final int OPERATIONS_MAX = 64;
+
+    /** Limits the record's name in an operation. File systems allow no longer name for a class file. */
+    public static final int RECORD_BYTES_MAX = 255;
+
+    /** The name of a service, a slash and the name of a record. */
+    private static final int OPERATION_BYTES_MAX = 32 + 1 + RECORD_BYTES_MAX;
+
+    /** The names of operations that release 0.10.0 decodes. */
+    private static final Pattern SHORT_ASCII_OPERATION = Pattern.compile(".*/[\\w$]{1,128}");
 
     public static final int NAME_BYTES_MAX = 128;
 
@@ -118,6 +128,17 @@ public record Registration(
         return in.list("prefixes", PREFIXES_MAX, Integer.BYTES + 1, () -> in.bytes("prefix", PREFIX_BYTES_MAX));
     }
 
+    /** Returns the lowest feature level at which every replica can decode these rights, or 0 for any level. */
+    public static int featureLevelOf(Rights rights) {
+        return rights.operations().stream()
+                .map(name -> SHORT_ASCII_OPERATION.matcher(name).matches()
+                        ? Feature.OPERATION_LIMITS
+                        : Feature.UNICODE_OPERATIONS)
+                .mapToInt(Feature::level)
+                .max()
+                .orElse(0);
+    }
+
     /** Returns the byte that holds the read-only flag in each encoding of rights. */
     public static int flagsOf(Rights rights) {
         return (rights.readOnly() ? 1 : 0) | (rights.operations().isEmpty() ? 0 : HAS_OPERATIONS_FLAG);
@@ -148,7 +169,7 @@ public record Registration(
                         "operations",
                         OPERATIONS_MAX,
                         1,
-                        () -> in.bytes("operation", PREFIX_BYTES_MAX).toUtf8()));
+                        () -> in.bytes("operation", OPERATION_BYTES_MAX).toUtf8()));
     }
 
     public static void putKey(WireWriter out, PublicKey key) {

@@ -25,7 +25,6 @@ import io.pbft.protocol.membership.AdminOperation;
 import io.pbft.protocol.membership.AdminResult;
 import io.pbft.protocol.membership.AdminResult.Verdict;
 import io.pbft.protocol.membership.Change;
-import io.pbft.protocol.membership.Feature;
 import io.pbft.protocol.membership.FeatureLevel;
 import io.pbft.protocol.membership.Plan;
 import io.pbft.protocol.membership.Registration;
@@ -414,13 +413,13 @@ public class AdminConnection implements AutoCloseable {
                         Reason.INVALID_REQUEST, "there is no client " + id + adviceText(ErrorAdvice.UNKNOWN_CLIENT)));
     }
 
-    /** Checks the feature level before a limit to operations is sent, because a replica of 0.9.0 would reject its whole batch. */
-    void requireOperationLimits() {
-        if (!Feature.OPERATION_LIMITS.isActiveAt(new JarManager(this).featureLevel())) {
+    /** Checks the feature level before a limit to operations is sent, because an older replica would reject its whole batch. */
+    void requireLevelForRights(int level) {
+        if (level > 0 && new JarManager(this).featureLevel() < level) {
             throw new AdminException(
                     Reason.UNSAFE,
-                    "cannot limit a client to operations, because that needs feature level 7. Upgrade all replicas, and"
-                            + " run 'pbft upgrade activate --latest'");
+                    "cannot limit a client to these operations, because that needs feature level " + level
+                            + ". Upgrade all replicas, and run 'pbft upgrade activate --latest'");
         }
     }
 

@@ -64,9 +64,7 @@ public record ReservationQueries(AdminConnection connection) {
 
     /** Returns the reservations if the proposal restores an identity. Fails if the feature level is too low for the proposal. */
     Optional<Reservations> requireSupport(Proposal proposal) {
-        if (proposal.limitsOperations()) {
-            connection.requireOperationLimits();
-        }
+        connection.requireLevelForRights(proposal.featureLevelOfRights());
         if (proposal.actions().stream().noneMatch(Action.RestoreIdentity.class::isInstance)) {
             return Optional.empty();
         }

@@ -237,9 +237,7 @@ public final class SignedChanges {
     }
 
     private void requireSupported(ClientRecord client) {
-        if (!client.rights().operations().isEmpty()) {
-            connection.requireOperationLimits();
-        }
+        connection.requireLevelForRights(Registration.featureLevelOf(client.rights()));
     }
 
     private Outcome setQuota(int id, long bytes) {

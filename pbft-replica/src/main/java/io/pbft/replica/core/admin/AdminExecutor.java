@@ -118,10 +118,10 @@ final class AdminExecutor {
     }
 
     private AdminResult.Verdict register(AdminOperation.ChangeRegistration change, long timeMillis) {
-        AdminResult.Verdict verdict = clients.acceptsOperationLimits
-                        || change.registration().rights().operations().isEmpty()
-                ? rules.validate(change.approved(), timeMillis)
-                : AdminResult.Verdict.NOT_POSSIBLE;
+        AdminResult.Verdict verdict =
+                Registration.featureLevelOf(change.registration().rights()) <= clients.featureLevel
+                        ? rules.validate(change.approved(), timeMillis)
+                        : AdminResult.Verdict.NOT_POSSIBLE;
         if (verdict == AdminResult.Verdict.DONE) {
             clients.register(change.approved());
         }

@@ -42,8 +42,8 @@ final class ClientActions {
     private final Grants grants = new Grants();
     private final List<Integer> changedKeys = new ArrayList<>();
 
-    /** Whether the feature level permits limiting a client or a grant to operations. */
-    boolean acceptsOperationLimits;
+    /** Decides which limits to operations a client or a grant can have. */
+    int featureLevel;
 
     final LedgerBudgets ledgerBudgets;
     final MemberIdentities identities;
@@ -62,7 +62,7 @@ final class ClientActions {
 
     /** Applies all actions, or none of them if one is invalid. */
     Verdict apply(Proposal proposal) {
-        if (proposal.limitsOperations() && !acceptsOperationLimits) {
+        if (proposal.featureLevelOfRights() > featureLevel) {
             return Verdict.NOT_POSSIBLE;
         }
         List<Action.Client> actions = proposal.actions(Action.Client.class);

@@ -298,7 +298,7 @@ public final class Registry implements RegistryView {
     /** Sets the feature level for the following administrative operations. The driver stores it. */
     public void setFeatureLevel(int level) {
         executor.setFeatureLevel(level);
-        clients.acceptsOperationLimits = Feature.OPERATION_LIMITS.isActiveAt(level);
+        clients.featureLevel = level;
         clients.identities.setActive(Feature.MEMBER_IDENTITIES.isActiveAt(level));
     }
 

@@ -88,6 +88,13 @@ public final class HostContext implements CallContext {
     }
 
     @Override
+    public boolean deniesLimitedTimers() {
+        return runsJar()
+                ? JarBehavior.NO_TIMERS_FOR_LIMITED_CLIENTS.appliesAt(meter.level)
+                : clusterRules.deniesLimitedTimers();
+    }
+
+    @Override
     public boolean followsRestore() {
         return clusterRules.followsRestore() && !runsJar();
     }

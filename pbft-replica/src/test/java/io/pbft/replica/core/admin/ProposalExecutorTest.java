@@ -50,6 +50,8 @@ import java.util.Optional;
 import java.util.TreeMap;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 
 /** Tests the replicated rules of a charter. The registry is reloaded from a checkpoint after every operation. */
 class ProposalExecutorTest {
@@ -306,16 +308,17 @@ class ProposalExecutorTest {
         enact(new Action.Admit(name, key(keys), key(keys + " operator")));
     }
 
-    @Test
-    void limitToOperationsNeedsLevel7() {
-        Rights limited = Rights.ALL.withOperations(List.of("certs/Revoke"));
+    @ParameterizedTest
+    @CsvSource({"certs/Revoke, 7", "certs/Pr\u00fcfe, 8"})
+    void limitToOperationsNeedsTheLevelOfItsNames(String name, int level) {
+        Rights limited = Rights.ALL.withOperations(List.of(name));
         List<Action> actions = List.of(
                 new Action.AddClient(new ClientRecord(key("limited"), "", "a", limited), 0),
                 new Action.SetGrant(new Grant("a", List.of("certs"), limited, 1, 1, 1)));
 
-        featureLevel = 6;
+        featureLevel = level - 1;
         assertThat(actions).allSatisfy(action -> assertThat(submit(action)).isEqualTo(Verdict.NOT_POSSIBLE));
-        featureLevel = 7;
+        featureLevel = level;
         assertThat(actions).allSatisfy(action -> assertThat(submit(action)).isEqualTo(Verdict.DONE));
         assertThat(registry.permissions(0)).isEqualTo(limited);
     }

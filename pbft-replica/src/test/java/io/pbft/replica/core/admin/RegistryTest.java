@@ -140,13 +140,14 @@ class RegistryTest {
         });
     }
 
-    @Test
-    void limitToOperationsNeedsLevel7() {
-        Registration limited =
-                new Registration(2, key(world, "new"), "", Rights.ALL.withOperations(List.of("a/B")), true, 0);
-        world.featureLevel = 6;
+    @ParameterizedTest
+    @CsvSource({"B, 128, 7", "B, 129, 8", "\u00fc, 1, 8"})
+    void limitToOperationsNeedsTheLevelOfItsNames(String letter, int length, int level) {
+        Rights rights = Rights.ALL.withOperations(List.of("a/" + letter.repeat(length)));
+        Registration limited = new Registration(2, key(world, "new"), "", rights, true, 0);
+        world.featureLevel = level - 1;
         assertThat(make(limited)).isEqualTo(Verdict.NOT_POSSIBLE);
-        world.featureLevel = 7;
+        world.featureLevel = level;
         assertThat(make(limited)).isEqualTo(Verdict.DONE);
     }
 

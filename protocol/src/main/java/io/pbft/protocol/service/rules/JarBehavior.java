@@ -92,7 +92,16 @@ public enum JarBehavior {
     CHECKED_LINKS(7),
 
     /** A service that does not check permissions itself gets a guard, and a denial has its own code. */
-    GUARDED_BY_DEFAULT(7);
+    GUARDED_BY_DEFAULT(7),
+
+    /** The timer layer stores no operation for a client that is limited to operations. */
+    NO_TIMERS_FOR_LIMITED_CLIENTS(8),
+
+    /** An activation keeps the entries of an index that becomes unique or plain, and its pass updates the duplicates. */
+    KEPT_UNIQUE_INDEXES(8),
+
+    /** Background work counts its total first, and continues immediately after a batch without operations. */
+    CONTINUOUS_TABLE_WORK(8);
 
     private final int firstLevel;
 

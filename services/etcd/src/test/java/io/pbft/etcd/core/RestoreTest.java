@@ -39,7 +39,8 @@ class RestoreTest {
     @Test
     void unusedStoreServesWritesAndWatchesAfterItsRevisionHasAdvanced() {
         cluster.state.scan(Bytes.EMPTY, Bytes.EMPTY, 100).forEach(entry -> cluster.state.delete(entry.key()));
-        long revision = HostContext.runWith(new ClusterRules(true, true, true, false), () -> cluster.put("k", "v"));
+        long revision =
+                HostContext.runWith(new ClusterRules(true, true, true, true, false), () -> cluster.put("k", "v"));
         assertThat(revision).isGreaterThan(1_000_000_000);
         cluster.advance(5_000);
         WatchCreateRequest watch =
