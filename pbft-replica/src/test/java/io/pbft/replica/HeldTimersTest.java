@@ -141,6 +141,13 @@ class HeldTimersTest {
     }
 
     @Test
+    void earlyStepsKeepTheHeldTimersInOrder() {
+        fireDuringBuild(8);
+        finishBuild();
+        assertThat(fired).containsExactly("remind", "award", "lapse");
+    }
+
+    @Test
     void jarOfLevel5KeepsItsReleasedOrder() {
         fireDuringBuild(5);
         finishBuild();

@@ -59,6 +59,8 @@ public final class JarScan {
             + " runs again in every later jar that keeps it. Check that it has not run before, or use"
             + " TypedService.onMigration";
 
+    private static final List<String> UNIQUE_CALL = List.of("unique", "()Lio/pbft/replica/table/Index;");
+
     private JarScan() {}
 
     /** Returns the warnings for an activation at the newest feature level. */
@@ -205,7 +207,24 @@ public final class JarScan {
                         file,
                         Stream.concat(all.stream().filter(risks::contains), risks.stream())
                                 .distinct()),
-                inFile(file, all.stream().filter(found -> !risks.contains(found))));
+                inFile(file, all.stream().filter(found -> !risks.contains(found))),
+                hasUniqueIndex(file));
+    }
+
+    /** Looks for a call of {@code Index.unique}. A class that the scan cannot read may contain one. */
+    private static boolean hasUniqueIndex(Path file) {
+        try (ZipFile jar = new ZipFile(file.toFile())) {
+            for (String name : jar.stream().map(ZipEntry::getName).toList()) {
+                if (name.endsWith(".class")
+                        && !LIBRARIES.matcher(name).lookingAt()
+                        && possibleClassNames(read(jar, name)).containsAll(UNIQUE_CALL)) {
+                    return true;
+                }
+            }
+            return false;
+        } catch (IOException | RuntimeException e) {
+            return true;
+        }
     }
 
     private static List<String> inFile(Path file, Stream<String> findings) {

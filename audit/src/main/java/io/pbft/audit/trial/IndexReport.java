@@ -2,6 +2,7 @@ package io.pbft.audit.trial;
 
 import com.fasterxml.jackson.databind.node.ArrayNode;
 import io.pbft.checkpoint.StateView;
+import io.pbft.client.admin.internal.review.Review;
 import io.pbft.protocol.service.JarVersion;
 import io.pbft.replica.table.DuplicateKeys;
 import io.pbft.replica.table.IndexChange;
@@ -16,9 +17,10 @@ public record IndexReport(JarVersion jar, List<IndexChange> changes) {
             Optional<String> mismatch = change.findMismatch(finished, jar.service());
             String name = change.index() + " of the table " + change.table();
             List<List<String>> duplicates = DuplicateKeys.rows(finished, jar.service(), change.table(), change.index());
+            boolean refusesWrites = change.unavailable() && change.isUnique();
             String summary = name + " (" + change.rows() + " rows) "
                     + (change.unavailable()
-                            ? "is unavailable until it is built"
+                            ? "is unavailable" + (refusesWrites ? " and rejects new keys" : "") + " until it is built"
                             : mismatch.isPresent() ? "has stale entries" : "stays readable")
                     + describeStatement(change, mismatch.isPresent())
                     + describeDuplicates(duplicates.size());
@@ -28,12 +30,17 @@ public record IndexReport(JarVersion jar, List<IndexChange> changes) {
                     .put("index", change.index())
                     .put("rows", change.rows())
                     .put("unavailable", change.unavailable())
+                    .put("refusesWrites", refusesWrites)
                     .put("keysOfVersion", change.keysOfVersion())
                     .put("summary", summary)
                     .putArray("duplicates");
             for (List<String> rows : duplicates) {
                 report.line("  duplicate", String.join(" ", rows));
                 rows.forEach(groups.addArray()::add);
+            }
+            if (refusesWrites) {
+                report.warn(jar.service() + ": every write that adds a key to the unique index " + name
+                        + " fails until that index is built. " + Review.TWO_VERSIONS);
             }
             if (isStated(change) && change.unavailable() && mismatch.isEmpty()) {
                 report.warn(jar.service() + ": cannot check the statement about the index " + name

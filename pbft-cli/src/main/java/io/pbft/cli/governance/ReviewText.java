@@ -126,6 +126,10 @@ final class ReviewText {
             note("The trial did not use the data of this cluster.");
         } else if (jars.size() == 1 && trial.at("/services/0/indexes").isArray()) {
             notes.remove(Review.UNTRIED);
+            notes.remove(Review.UNIQUE_INDEX);
+        }
+        if (trial.findValues("refusesWrites").stream().anyMatch(JsonNode::asBoolean)) {
+            note(Review.UNIQUE_INDEX);
         }
         line("Trial at sequence number " + trial.path("seq").asLong());
         value("cluster", trial.path("clusterId").asText());

@@ -695,6 +695,14 @@ class OfflineCommandsTest {
     }
 
     @Test
+    void reviewEscapesLookAlikeAndInvisibleCharactersOfAnOperation() throws Exception {
+        Rights rights = Rights.ALL.withOperations(List.of("certs/G\u0435t\u200b\u202e"));
+        Action grant = new Action.SetGrant(new Grant("acme", List.of("certs"), rights, 1, 1, 1));
+
+        assertThat(review(grant)).contains("certs/G\\xd0\\xb5t\\xe2\\x80\\x8b\\xe2\\x80\\xae");
+    }
+
+    @Test
     void reviewListsTheIndexesAndFaultsOfATrial(@TempDir Path temp) throws Exception {
         JarVersion version = new JarVersion("shop", 2, Digest.of(new byte[1]));
         Proposal proposal = proposal(Duration.ofDays(1), new Action.ChangeJar(version, Digest.ZERO));
@@ -713,6 +721,11 @@ class OfflineCommandsTest {
                 .contains("not the trial of a jar");
 
         String complete = Files.readString(trial);
+        String twoVersions = "as a plain index in one version";
+        assertThat(orgs.run("acme", "proposal show", change)).contains(twoVersions);
+        assertThat(orgs.run("acme", "proposal show", change, "--trial", trial)).doesNotContain(twoVersions);
+        Files.writeString(trial, complete.replace("\"summary\"", "\"refusesWrites\": true, \"summary\""));
+        assertThat(orgs.run("acme", "proposal show", change, "--trial", trial)).contains(twoVersions);
         Files.writeString(trial, complete.replace(clusterHex, Digest.ZERO.toHex()));
         assertThat(orgs.run("acme", "proposal show", change, "--trial", trial))
                 .contains("did not use the data of this cluster", "--trial");

@@ -2,6 +2,7 @@ package io.pbft.cli.service;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.pbft.audit.determinism.JarScan;
 import io.pbft.audit.trial.IndexReport;
 import io.pbft.audit.trial.TrialReport;
 import io.pbft.checkpoint.store.MemoryStateStore;
@@ -592,6 +593,105 @@ class TableChangesTest {
         assertThat(finishAndReport()).contains("already share 1 of its keys");
         put(1, 1);
         assertThat(count("_duplicate")).isZero();
+    }
+
+    private static final String[] PLAIN = {"group(r.n())", "r.n()"};
+
+    @Test
+    void completeIndexBecomesUniqueWithoutRefusingAValidWrite() throws IOException {
+        start(8, 2_100, PLAIN);
+        put(2_099, 5);
+        activate("r -> group(r.n()))", "(Row r) -> r.n()).unique()", "/*migration*/", "T.put(state, row(4000, 4000));");
+        assertThat(progress().get(0).unavailableIndexes()).isEmpty();
+        assertThat(query("a 4000")).isEqualTo("[4000=4000]");
+        assertThat(tryPut(3_000, 2_098)).startsWith("[DUPLICATE_A]");
+        put(3_000, 3_000);
+
+        assertThat(finishAndReport())
+                .contains("already share 1 of its keys", "[[\"t#0000000000000000005#\",\"t#0000000000000002099#\"]]")
+                .doesNotContain("unavailable until", "plain index");
+        delete(5);
+        assertThat(count("_duplicate")).isZero();
+    }
+
+    @Test
+    void uniqueIndexBecomesPlainWithoutARebuildAndLosesItsRecords() throws IOException {
+        start(8, 2_100, PLAIN);
+        put(2_099, 5);
+        activate(unique("r.n()"));
+        finish();
+        assertThat(count("_duplicate")).isOne();
+
+        activate(PLAIN);
+        assertThat(progress().get(0).unavailableIndexes()).isEmpty();
+        put(6, 5);
+        assertThat(query("a 5")).isEqualTo("[5=5, 6=5, 2099=5]");
+        finish();
+        assertThat(count("_duplicate")).isZero();
+    }
+
+    @Test
+    void indexThatBecomesUniqueDuringItsBuildRefusesNewKeysAndRecordsDuplicates() throws IOException {
+        start(8, 2_100, "A, B)", "B)");
+        put(1, 5);
+        activate(PLAIN);
+        put(3_000, 3_000);
+        put(3_001, 3_001);
+        activate(unique("r.n()"));
+
+        assertThat(tryPut(3_002, 2_099)).startsWith("[INDEX_BUILDING]");
+        assertThat(finishAndReport())
+                .contains("already share 1 of its keys", "\"refusesWrites\":true", "as a plain index in one version");
+    }
+
+    @Test
+    void scanFindsAUniqueIndexWithoutRunningTheJar() throws IOException {
+        assertThat(JarScan.review(TableJars.write(temp, 2, unique("r.n()")), 8).hasUniqueIndex())
+                .isTrue();
+        assertThat(JarScan.review(TableJars.write(temp, 2, PLAIN), 8).hasUniqueIndex())
+                .isFalse();
+    }
+
+    @Test
+    void checkOfAKeptIndexTakesNoLeftoverEntryForADuplicate() throws IOException {
+        start(8, 100, unique("r.n()"));
+        apply("x 1");
+        put(1, 1_001);
+        put(100, 1);
+        activate(unique("r.n()"));
+
+        assertThat(count("_index#t#a#")).isEqualTo(102);
+        assertThat(count("_duplicate")).isZero();
+    }
+
+    @Test
+    void progressShowsTheTotalOfRowsAndOldEntries() throws IOException {
+        start(8, LARGE);
+        activate("% 7", "% 11");
+        TableProgress last = progress().get(0);
+        assertThat(last.total()).isZero();
+        for (; !progress().isEmpty(); apply("cancel")) {
+            last = progress().get(0);
+            assertThat(last.total()).isIn(last.processed() == 0 ? 0L : 2L * LARGE, 2L * LARGE);
+        }
+        assertThat(last.processed()).isBetween(2L * LARGE - 512, 2L * LARGE);
+        assertComplete(11);
+    }
+
+    @Test
+    void sweepEndsAlthoughAnUnreadableKeyFollowsAllRows() throws IOException {
+        String[] omitting = {"group(r.n())", "r.n() == 3 ? null : r.n()"};
+        start(8, 300, omitting);
+        activate(
+                omitting[0],
+                omitting[1],
+                "default ->",
+                "case 'x' -> state.put(T.rows().prefix().concat(Bytes.fromHex(\"ffff\")), Bytes.EMPTY); default ->");
+        apply("x");
+        activate(omitting);
+
+        finish();
+        assertThat(progress().get(0).failedRows()).isOne();
     }
 
     @Test

@@ -283,7 +283,15 @@ final class OperationRunner {
             // is not charged to that budget.
             return closeView(view, runCatching(OperationFailure.Kind.TIMER, FiredTimer.CLIENT, () -> work.apply(view)));
         };
-        return DueTimers.fire(store.state(), context, workBudget, keepsPayloads, next, this::applyTimer, transactions);
+        return DueTimers.fire(
+                store.state(),
+                context,
+                workBudget,
+                keepsPayloads,
+                batch.calls().isEmpty(),
+                next,
+                this::applyTimer,
+                transactions);
     }
 
     private Bytes applyTimer(Operation operation, State state) {

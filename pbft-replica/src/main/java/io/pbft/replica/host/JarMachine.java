@@ -12,6 +12,7 @@ import io.pbft.replica.StateMachine;
 import io.pbft.replica.host.limits.JarCode;
 import io.pbft.replica.host.limits.MeteredState;
 import io.pbft.replica.host.limits.WorkMeter;
+import io.pbft.replica.host.timer.TablePace;
 import io.pbft.replica.host.timer.TimerHold;
 import io.pbft.replica.host.timer.TimerSchedule;
 import io.pbft.replica.limits.CallWork;
@@ -87,7 +88,9 @@ public record JarMachine(
                 // A timer may have failed only because its index was not complete yet.
                 schedule.retryFailed();
             }
-            return Bytes.EMPTY;
+            return JarBehavior.CONTINUOUS_TABLE_WORK.applies() && TableChanges.isScheduled(state)
+                    ? TablePace.UNFINISHED
+                    : Bytes.EMPTY;
         };
         // A step limits itself, and must outlast a row that uses up the limit of an operation.
         return WorkMeter.runMigration(

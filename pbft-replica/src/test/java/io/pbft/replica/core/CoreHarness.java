@@ -255,6 +255,9 @@ public final class CoreHarness {
     /** Whether batches are chained. An operation that starts with "fill" then uses up the outcome budget. */
     public boolean chainsOutcomes;
 
+    /** The earliest deadline after each batch that is executed from now on. */
+    long nextTimerMillis = Input.Executed.NO_TIMER;
+
     /** The feature level after each batch that is executed from now on. */
     public int featureLevel = FeatureLevel.BASE;
 
@@ -645,8 +648,7 @@ public final class CoreHarness {
         if (!heavySteps.isEmpty()) {
             node.inputs.add(new Input.WorkMeasured(heavySteps));
         }
-        node.inputs.add(
-                new Input.Executed(execute.seq(), results, featureLevel, List.of(), Input.Executed.NO_TIMER, deferred));
+        node.inputs.add(new Input.Executed(execute.seq(), results, featureLevel, List.of(), nextTimerMillis, deferred));
     }
 
     private static final class FullOutcome {

@@ -23,6 +23,7 @@ import io.pbft.replica.table.Index;
 import io.pbft.replica.table.Range;
 import io.pbft.replica.table.Table;
 import io.pbft.replica.table.TableChanges;
+import io.pbft.replica.table.TableProgress;
 import io.pbft.replica.table.Tables;
 import java.util.ArrayList;
 import java.util.Comparator;
@@ -271,7 +272,10 @@ class IndexModelTest {
                             .filter(row -> row.id().bank().equals("west"))
                             .toList());
             seen.add("read");
-            compareDuplicates();
+            // An index that has become unique or plain is readable before its pass has updated the records.
+            if (TableProgress.read(whole, "s").isEmpty()) {
+                compareDuplicates();
+            }
         });
     }
 

@@ -85,6 +85,9 @@ final class BuildStep<V> {
                 return new Pass(pass.phase(), pass.processed() + deleted, Bytes.EMPTY);
             }
         }
+        if (JarBehavior.KEPT_UNIQUE_INDEXES.applies() && clearDuplicates(Math.min(entriesMax, DELETES_MAX))) {
+            return restarts ? new Pass(pass.phase(), pass.processed(), Bytes.EMPTY) : pass;
+        }
         Bytes next = restarts ? Bytes.EMPTY : pass.next();
         restarts = false;
         List<Visit> visits = visitWithinLimit(read(state, layout.rows(), next, Math.min(entriesMax, ROWS_MAX)));
@@ -104,7 +107,13 @@ final class BuildStep<V> {
                 processed += new IndexSweep<>(table, state).step(Math.min(entriesMax, ROWS_MAX));
             }
             if (Scan.any(state, layout.sweeps())) {
-                return new Pass(pass.phase(), processed, layout.rows().concat(Range.HIGHEST));
+                // Below level 8, an unreadable row with a higher key keeps the sweep from ever running.
+                return new Pass(
+                        pass.phase(),
+                        processed,
+                        JarBehavior.CONTINUOUS_TABLE_WORK.applies()
+                                ? layout.afterRows()
+                                : layout.rows().concat(Range.HIGHEST));
             }
         }
         if (JarBehavior.TABLE_BACKLOG.applies()) {
@@ -129,6 +138,19 @@ final class BuildStep<V> {
         }
         chunk.forEach(entry -> state.delete(entry.key()));
         return chunk.size();
+    }
+
+    /** Deletes some records of duplicates in an index that has become plain, and returns whether it found any. */
+    private boolean clearDuplicates(int limit) {
+        for (Index<V> index : table.indexes) {
+            List<Entry> chunk =
+                    index.isUnique ? List.of() : read(state, layout.duplicatesOf(index.name), Bytes.EMPTY, limit);
+            chunk.forEach(entry -> state.delete(entry.key()));
+            if (!chunk.isEmpty()) {
+                return true;
+            }
+        }
+        return false;
     }
 
     /** At feature level 5, the rows share one work limit, and a step that exceeds it is repeated with fewer rows. */
@@ -220,6 +242,8 @@ final class BuildStep<V> {
         // The entry may already exist, because the replacement of a failed row writes all of its entries.
         if (isRetry || building.contains(index.name)) {
             new UniqueKeys<>(table, state).onIndexed(index, row, entry);
+        } else if (JarBehavior.KEPT_UNIQUE_INDEXES.applies()) {
+            new UniqueKeys<>(table, state).onChecked(index, row, entry);
         }
     }
 }

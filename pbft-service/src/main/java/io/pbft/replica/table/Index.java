@@ -11,6 +11,9 @@ import org.jspecify.annotations.Nullable;
  * @param <V> the type of the rows
  */
 public final class Index<V> {
+    /** Ends the declaration of a unique index. */
+    static final String UNIQUE = ":unique";
+
     private static final String DUPLICATE = "DUPLICATE_";
 
     /** The code of a rejection has at most 64 characters. */
@@ -50,8 +53,11 @@ public final class Index<V> {
 
     /**
      * Returns a copy that rejects a write if a different row has the same key. The code names the index, for example {@code
-     * DUPLICATE_SERIAL_NUMBER} for {@code serial-number}. Any number of rows may be omitted from the index. Until a build of the
-     * index ends, every write that adds or changes a key fails. A jar needs feature level 7.
+     * DUPLICATE_SERIAL_NUMBER} for {@code serial-number}. Any number of rows may be omitted from the index. A jar needs feature
+     * level 7.
+     *
+     * <p>Until a build of the index ends, every write that adds or changes a key fails. For a table with many rows, therefore
+     * add a plain index in one version, and make it unique in the next. From feature level 8 on, that needs no second build.
      */
     public Index<V> unique() {
         if (name.length() > UNIQUE_NAME_MAX) {
@@ -73,8 +79,8 @@ public final class Index<V> {
         return DUPLICATE + name.toUpperCase(Locale.ROOT).replace('-', '_');
     }
 
-    /** Returns this index's part of the stored layout. Any change of it causes a rebuild. */
+    /** Returns this index's part of the stored layout. */
     String declaration() {
-        return name + "=" + keyType + (isDescending ? ":descending" : "") + (isUnique ? ":unique" : "");
+        return name + "=" + keyType + (isDescending ? ":descending" : "") + (isUnique ? UNIQUE : "");
     }
 }

@@ -16,7 +16,8 @@ import org.jetbrains.annotations.ApiStatus;
  */
 @ApiStatus.Internal
 @SuppressWarnings("exports")
-public record IndexChange(String table, String index, long rows, boolean unavailable, int keysOfVersion) {
+public record IndexChange(
+        String table, String index, long rows, boolean unavailable, boolean isUnique, int keysOfVersion) {
     /** Describes each declared index, given the state of all services after the activation. It scans the indexed tables. */
     public static List<IndexChange> read(StateView state, String service, Tables listed) {
         Bytes own = Service.prefix(service);
@@ -30,7 +31,8 @@ public record IndexChange(String table, String index, long rows, boolean unavail
             for (Index<?> index : table.indexes) {
                 boolean builds =
                         state.get(own.concat(table.layout.buildOf(index.name))).isPresent();
-                all.add(new IndexChange(table.layout.table, index.name, rows, builds, table.statedVersion(index)));
+                all.add(new IndexChange(
+                        table.layout.table, index.name, rows, builds, index.isUnique, table.statedVersion(index)));
             }
         }
         return all;

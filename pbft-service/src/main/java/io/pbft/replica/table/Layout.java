@@ -88,6 +88,11 @@ final class Layout {
         return rows;
     }
 
+    /** Returns a key that follows all rows, whatever bytes a service has put into their keys. */
+    Bytes afterRows() {
+        return Bytes.utf8(table + (char) (PartType.END.charAt(0) + 1));
+    }
+
     Bytes entriesOf(String index) {
         Bytes declaredPrefix = entriesByIndex.get(index);
         return declaredPrefix != null ? declaredPrefix : path(ENTRIES, table, index);
@@ -234,7 +239,7 @@ final class Layout {
 
     void requireBuilt(StateView view, Index<?> index, boolean mayLackRows) {
         Optional<List<String>> stored = check(view);
-        if (!stored.orElse(declared).contains(index.declaration())
+        if (!hasEntriesOf(stored.orElse(declared), index.declaration())
                 || view.get(buildOf(index.name)).isPresent()) {
             if (JarBehavior.BACKGROUND_TABLE_CHANGES.applies()) {
                 throw building(view, index);
@@ -286,8 +291,29 @@ final class Layout {
         List<String> before = stored.orElse(hasRawRows ? declared.subList(0, 1) : declared);
         Stream.concat(before.stream(), declared.stream())
                 .filter(index -> !index.equals(INTACT) && before.contains(index) != declared.contains(index))
-                .forEach(index -> startBuild(state, index.substring(0, index.indexOf('='))));
+                .forEach(index -> {
+                    String name = index.substring(0, index.indexOf('='));
+                    // The writes to a plain index do not update the records of duplicates that a pass has yet to
+                    // delete.
+                    if (!hasEntriesOf(before, index)
+                            || !hasEntriesOf(declared, index)
+                            || (declared.contains(index)
+                                    && index.endsWith(Index.UNIQUE)
+                                    && Scan.any(state, duplicatesOf(name)))) {
+                        startBuild(state, name);
+                    }
+                });
         state.put(key, encoded);
+    }
+
+    /**
+     * Returns whether a layout has an index with the same entries as a declaration. Uniqueness changes no entry, but only an
+     * activation can ignore it, because only the pass that follows it updates the records of duplicates.
+     */
+    private static boolean hasEntriesOf(List<String> layout, String index) {
+        String opposite = index.endsWith(Index.UNIQUE) ? index.replace(Index.UNIQUE, "") : index + Index.UNIQUE;
+        return layout.contains(index)
+                || (layout.contains(opposite) && JarBehavior.KEPT_UNIQUE_INDEXES.applies() && isMigrating());
     }
 
     void startBuild(State state, String index) {

@@ -37,9 +37,13 @@ record Pass(Phase phase, long processed, Bytes next) {
     }
 
     void store(State state, String table) {
+        state.put(Layout.path(Layout.PASSES, table), encode());
+    }
+
+    Bytes encode() {
         ByteBuffer header = ByteBuffer.allocate(HEADER_BYTES);
         header.put((byte) phase.name().charAt(0)).putLong(processed);
-        state.put(Layout.path(Layout.PASSES, table), Bytes.wrap(header.array()).concat(next));
+        return Bytes.wrap(header.array()).concat(next);
     }
 
     boolean isFinished() {

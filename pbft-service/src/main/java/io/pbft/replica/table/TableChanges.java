@@ -5,6 +5,7 @@ import io.pbft.checkpoint.StateView;
 import io.pbft.checkpoint.StateView.Entry;
 import io.pbft.crypto.Bytes;
 import io.pbft.protocol.service.Format;
+import io.pbft.protocol.service.Timer;
 import io.pbft.protocol.service.TypeSchema;
 import io.pbft.protocol.service.rules.JarBehavior;
 import io.pbft.replica.limits.CallContext;
@@ -248,7 +249,7 @@ public final class TableChanges {
             return true;
         }
         String table = Objects.requireNonNullElse(waiting.higher(previous), waiting.first());
-        boolean hasEnded = step(state, table) || (JarBehavior.TABLE_BACKLOG.applies() && catchUp(state, table));
+        boolean hasEnded = countOrStep(state, table) || (JarBehavior.TABLE_BACKLOG.applies() && catchUp(state, table));
         if (!hasEnded || waiting.size() > 1) {
             schedule(state, table);
         }
@@ -265,7 +266,7 @@ public final class TableChanges {
                         && CallContext.current().agreedSteps() < accessStepsMax
                         && new Backlog(state, table).takeStep();
                 left--) {
-            if (step(state, table)) {
+            if (countOrStep(state, table)) {
                 return true;
             }
         }
@@ -280,6 +281,14 @@ public final class TableChanges {
                 .collect(Collectors.toCollection(TreeSet::new));
     }
 
+    /** Only the timer counts the total, because the work within an activation never appears in a status. */
+    private boolean countOrStep(State state, String name) {
+        Table<?, ?> table = tables.get(name);
+        boolean hasCounted =
+                table != null && JarBehavior.CONTINUOUS_TABLE_WORK.applies() && PassTotal.step(state, table.layout);
+        return !hasCounted && step(state, name);
+    }
+
     private boolean step(State state, String name) {
         Table<?, ?> table = tables.get(name);
         if (table == null) {
@@ -289,6 +298,11 @@ public final class TableChanges {
         Pass pass = new BuildStep<>(table, state).run(Pass.read(state, name).orElseThrow(), Integer.MAX_VALUE);
         pass.store(state, name);
         return pass.isFinished();
+    }
+
+    /** Returns whether the timer is waiting for a further step. */
+    public static boolean isScheduled(State state) {
+        return state.timers().within(ROUTE).status(TIMER_NAME).phase() == Timer.Phase.WAITING;
     }
 
     static void schedule(State state, String previous) {

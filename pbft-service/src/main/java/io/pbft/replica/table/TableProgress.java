@@ -14,6 +14,7 @@ import org.jetbrains.annotations.ApiStatus;
  *
  * @param phase checking, building, converting, dropping or done
  * @param processed the rows and index entries so far
+ * @param total an estimate of the final value of {@code processed}, or 0 if it is unknown
  * @param staleIndexes the number of kept indexes that a row has contradicted
  * @param failedRows counts up to 100
  * @param firstFailure the key of the first failed row and the reason, or empty
@@ -25,6 +26,7 @@ public record TableProgress(
         String table,
         String phase,
         long processed,
+        long total,
         List<String> unavailableIndexes,
         int staleIndexes,
         int failedRows,
@@ -64,6 +66,7 @@ public record TableProgress(
         String first = failed.isEmpty() ? "" : failed.get(0).value().toUtf8();
         int stale =
                 scan.apply(Layout.path(Layout.CHECKS, table, Layout.MISMATCH)).size();
-        return new TableProgress(service, table, phase, pass.processed(), building, stale, failed.size(), first);
+        long total = PassTotal.read(state, own, table);
+        return new TableProgress(service, table, phase, pass.processed(), total, building, stale, failed.size(), first);
     }
 }

@@ -8,9 +8,10 @@ import io.pbft.protocol.service.rules.JarBehavior;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
+import java.util.function.Supplier;
 
 /**
- * Enforces the unique indexes of a table, and records the keys that several rows already had before a build. The entries are
+ * Enforces the unique indexes of a table, and records the keys that several rows already had before an activation. The entries are
  * those of any other index, so duplicates can be read. {@code spec/tables.md} has the arguments.
  */
 record UniqueKeys<V>(Table<?, V> table, State state) {
@@ -34,7 +35,7 @@ record UniqueKeys<V>(Table<?, V> table, State state) {
             if (next.isPresent() && (isFailed || !next.equals(old))) {
                 // Otherwise two failed rows would each block the replacement of the other row.
                 table.requireBuilt(state, index, isFailed);
-                if (hasOtherRows(index, row, next.get(), 1)) {
+                if (hasOtherRows(index, row, next.get(), 1, false)) {
                     throw new Rejection(
                             index.duplicateCode(),
                             "a different row of the table " + table.layout.table
@@ -43,7 +44,7 @@ record UniqueKeys<V>(Table<?, V> table, State state) {
             }
             if (old.isPresent() && !old.equals(next)) {
                 Bytes record = recordOf(index, row, old.get());
-                if (state.get(record).isPresent() && !hasOtherRows(index, row, old.get(), 2)) {
+                if (state.get(record).isPresent() && !hasOtherRows(index, row, old.get(), 2, false)) {
                     resolved.add(record);
                 }
             }
@@ -56,6 +57,15 @@ record UniqueKeys<V>(Table<?, V> table, State state) {
         if (index.isUnique
                 && JarBehavior.RECORDED_DUPLICATES.applies()
                 && state.scan(keyOf(row, entry), Bytes.EMPTY, 2).size() > 1) {
+            state.put(recordOf(index, row, entry), Bytes.EMPTY);
+        }
+    }
+
+    /** Like {@link #onIndexed}, for an index that an activation has kept, and that can therefore have leftover entries. */
+    void onChecked(Index<V> index, Bytes row, Bytes entry) {
+        if (index.isUnique
+                && state.get(recordOf(index, row, entry)).isEmpty()
+                && hasOtherRows(index, row, entry, 1, true)) {
             state.put(recordOf(index, row, entry), Bytes.EMPTY);
         }
     }
@@ -78,21 +88,22 @@ record UniqueKeys<V>(Table<?, V> table, State state) {
     }
 
     /** Returns whether at least {@code count} other rows have the index key of this entry. */
-    private boolean hasOtherRows(Index<V> index, Bytes row, Bytes entry, int count) {
+    private boolean hasOtherRows(Index<V> index, Bytes row, Bytes entry, int count, boolean inBackground) {
         int found = 0;
         for (Scan scan = new Scan(state, keyOf(row, entry), Bytes.EMPTY); found < count && scan.hasNext(); ) {
             Entry other = scan.next();
-            found += !other.key().equals(entry) && isCurrent(index, other.key()) ? 1 : 0;
+            found += !other.key().equals(entry) && isCurrent(index, other.key(), inBackground) ? 1 : 0;
         }
         return found == count;
     }
 
     /** An entry may be left over from a replaced row. An unreadable row keeps its key, because it can become readable. */
-    private boolean isCurrent(Index<V> index, Bytes entry) {
+    private boolean isCurrent(Index<V> index, Bytes entry, boolean inBackground) {
         Bytes key = table.layout.rowOf(index, entry);
         Optional<Bytes> stored = TableAccess.ofAllRows(state, table.layout).get(key);
-        Attempt<Bytes> current =
-                Attempt.of(() -> stored.flatMap(value -> table.entry(index, key, table.decode(key, value))));
+        Supplier<Optional<Bytes>> code =
+                () -> stored.flatMap(value -> table.entry(index, key, table.decode(key, value)));
+        Attempt<Bytes> current = inBackground ? Attempt.inBackground(code) : Attempt.of(code);
         return current.failed() || current.value().equals(Optional.of(entry));
     }
 }

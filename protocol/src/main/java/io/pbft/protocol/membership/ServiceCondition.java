@@ -3,10 +3,10 @@ package io.pbft.protocol.membership;
 import com.fasterxml.jackson.annotation.JsonIgnoreProperties;
 import java.util.ArrayList;
 import java.util.Collection;
-import java.util.Comparator;
 import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
+import java.util.function.ToLongFunction;
 
 /**
  * A fact about a service that operators should know. It contains no names of timers or keys of rows, because every client
@@ -17,9 +17,10 @@ import java.util.TreeMap;
  * @param table the affected table, or an empty string
  * @param count the number of timers, of failed rows or duplicate keys up to 100, of stale indexes, or of processed rows and
  *     index entries
+ * @param total the estimated rows and index entries of the whole background work, or 0 if they are unknown
  */
 @JsonIgnoreProperties(ignoreUnknown = true)
-public record ServiceCondition(String service, String kind, String table, long count) {
+public record ServiceCondition(String service, String kind, String table, long count, long total) {
     public static final String SUSPENDED = "suspended";
     public static final String FAILED_TIMERS = "failed-timers";
     public static final String HELD_TIMERS = "held-timers";
@@ -39,7 +40,11 @@ public record ServiceCondition(String service, String kind, String table, long c
         }
     }
 
-    /** Returns the conditions that {@code needed} replicas report, each with the highest count that this many reach. */
+    public ServiceCondition(String service, String kind, String table, long count) {
+        this(service, kind, table, count, 0);
+    }
+
+    /** Returns the conditions that {@code needed} replicas report, each with the highest count and total that this many reach. */
     public static List<ServiceCondition> confirmed(Collection<ServiceReport> reports, int needed) {
         Map<String, List<ServiceCondition>> all = new TreeMap<>();
         for (ServiceReport report : reports) {
@@ -48,11 +53,19 @@ public record ServiceCondition(String service, String kind, String table, long c
             own.forEach((key, each) ->
                     all.computeIfAbsent(key, unused -> new ArrayList<>()).add(each));
         }
-        all.values().forEach(same -> same.sort(Comparator.comparingLong(ServiceCondition::count)));
         return all.values().stream()
                 .filter(same -> same.size() >= needed)
-                .map(same -> same.get(same.size() - needed))
+                .map(same -> new ServiceCondition(
+                        same.getFirst().service,
+                        same.getFirst().kind,
+                        same.getFirst().table,
+                        reachedBy(needed, same, ServiceCondition::count),
+                        reachedBy(needed, same, ServiceCondition::total)))
                 .toList();
+    }
+
+    private static long reachedBy(int needed, List<ServiceCondition> same, ToLongFunction<ServiceCondition> figure) {
+        return same.stream().mapToLong(figure).sorted().toArray()[same.size() - needed];
     }
 
     /** Returns the name of the service for a message. */
@@ -68,7 +81,8 @@ public record ServiceCondition(String service, String kind, String table, long c
             case FAILED_TIMERS -> "has " + count + " failed timer" + plural;
             case HELD_TIMERS -> "holds its timers until an index is built";
             case "checking", "building", "converting", "dropping" ->
-                "is " + kind + " the table " + table + " (" + count + " rows and index entries so far)";
+                "is " + kind + " the table " + table + " (" + count
+                        + (total == 0 ? "" : " of about " + Math.max(count, total)) + " rows and index entries so far)";
             case FAILED_ROWS -> "has at least " + count + " failed row" + plural + " in the table " + table;
             case DUPLICATE_KEYS ->
                 "has at least " + count + " duplicate key" + plural + " in the unique indexes of the table " + table;

@@ -1,18 +1,27 @@
 package io.pbft.simulator.check;
 
+import io.pbft.checkpoint.ServiceTimers;
+import io.pbft.protocol.ledger.FiredTimer;
 import io.pbft.protocol.message.Batch;
 import io.pbft.replica.core.Effect;
 import io.pbft.replica.core.Input;
 import io.pbft.replica.core.Promise;
+import io.pbft.replica.host.timer.TablePace;
+import io.pbft.replica.table.TableChanges;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Map;
+import java.util.TreeMap;
 
-/** Checks that timers cause no traffic before their deadlines, and fire at the first opportunity (rule: due timers). */
+/** Checks that timers cause no traffic before their deadlines, and fire at the first opportunity (rules: due timers, table pace). */
 final class TimerCheck {
     /** The agreed time and the earliest deadline after a batch. */
     private record Times(long agreedMillis, long nextTimerMillis) {}
 
+    private record TableStep(long timeMillis, boolean isIdle) {}
+
     private final ViolationCollector findings;
+    private final Map<String, TableStep> lastSteps = new TreeMap<>();
     private final List<Times> timesBySeq = new ArrayList<>(List.of(new Times(0, Input.Executed.NO_TIMER)));
 
     TimerCheck(ViolationCollector findings) {
@@ -50,7 +59,35 @@ final class TimerCheck {
                     executed.timers().size() + " timers fired at sequence number " + batch.seq() + " with timestamp "
                             + batch.timeMillis() + ", but the earliest deadline was " + nextTimerMillis());
         }
+        checkTablePace(batch, executed);
         timesBySeq.add(new Times(batch.timeMillis(), executed.nextTimerMillis()));
+    }
+
+    /** Checks that background work uses an idle cluster, and runs among operations only at its regular interval. */
+    private void checkTablePace(Effect.Execute batch, Input.Executed executed) {
+        boolean isIdle = batch.calls().isEmpty();
+        for (Input.TimerResult timer : executed.timers()) {
+            FiredTimer fired = FiredTimer.decode(timer.operation());
+            if (!fired.name().equals(TableChanges.TIMER_NAME)
+                    || !timer.result().content().equals(TablePace.UNFINISHED)) {
+                continue;
+            }
+            TableStep previous = lastSteps.put(fired.service(), new TableStep(batch.timeMillis(), isIdle));
+            if (previous != null
+                    && batch.timeMillis() - previous.timeMillis() < ServiceTimers.REPEAT_MILLIS_MIN
+                    && !(isIdle && previous.isIdle())) {
+                findings.report(
+                        Check.VALIDITY,
+                        "background work ran early at sequence number " + batch.seq()
+                                + ", although clients were active");
+            } else if (isIdle && executed.nextTimerMillis() > batch.timeMillis() + 1) {
+                findings.report(Check.LIVENESS, "background work pauses after the idle sequence number " + batch.seq());
+            }
+        }
+        if (batch.calls().stream().anyMatch(call -> call.admin() != null)) {
+            // An activation starts new work, whose first step is due immediately.
+            lastSteps.clear();
+        }
     }
 
     /** Returns the earliest deadline after the agreed log. */

@@ -311,13 +311,21 @@ final class UserApplication implements Application {
             Supplier<Optional<ScheduledTimer>> next =
                     () -> schedule.earliest(service -> false).filter(timer -> left.getAndDecrement() > 0);
             try {
-                DueTimers.fire(wholeState, context, null, next, this::fire, (index, timer, work) -> {
-                    Outcome outcome = Outcome.of(context, wholeState, work);
-                    outcome.applyWritesTo(wholeState);
-                    return outcome.failure()
-                            .map(text -> new Input.Result(io.pbft.protocol.Outcome.FAILED, Bytes.utf8(text)))
-                            .orElse(new Input.Result(io.pbft.protocol.Outcome.EXECUTED, outcome.result()));
-                });
+                DueTimers.fire(
+                        wholeState,
+                        context,
+                        null,
+                        true,
+                        batch.calls().isEmpty(),
+                        next,
+                        this::fire,
+                        (index, timer, work) -> {
+                            Outcome outcome = Outcome.of(context, wholeState, work);
+                            outcome.applyWritesTo(wholeState);
+                            return outcome.failure()
+                                    .map(text -> new Input.Result(io.pbft.protocol.Outcome.FAILED, Bytes.utf8(text)))
+                                    .orElse(new Input.Result(io.pbft.protocol.Outcome.EXECUTED, outcome.result()));
+                        });
             } catch (Outcome.Halting e) {
                 divergences.reportHalt(e);
             }

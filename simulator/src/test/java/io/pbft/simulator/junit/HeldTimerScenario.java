@@ -60,10 +60,23 @@ public final class HeldTimerScenario extends TypedService {
 
     /** Returns the first violation as {@code CHECK: TEXT}, or an empty string. */
     public static String firstViolation(long seed) {
+        return firstViolation(
+                "--feature-level 6 --clients 1 --ops 12 --think 300ms --crash 1@400ms --restart 1@500ms"
+                        + " --parameters checkpointInterval=2,window=16 --seed " + seed,
+                false);
+    }
+
+    /** Like {@link #firstViolation(long)}, with a client whose requests interrupt the early steps (rule: table pace). */
+    public static String firstPaceViolation(long seed) {
+        return firstViolation(
+                "--feature-level 8 --clients 1 --ops 10 --read-share 0 --think 40ms --latency 5ms..6ms"
+                        + " --parameters ledger=1 --seed " + seed,
+                false);
+    }
+
+    static String firstViolation(String faults, boolean changesView) {
         Set<String> seen = new LinkedHashSet<>();
-        String options = "--feature-level 6 --administrators 1 --clients 1 --ops 12 --think 300ms"
-                + " --activate-version 2@100ms --crash 1@400ms --restart 1@500ms"
-                + " --parameters checkpointInterval=2,window=16 --seed " + seed;
+        String options = faults + " --administrators 1 --activate-version 2@100ms";
         SimResult result = SimulatedCluster.ofJars(
                         PinnedJar.of("auction", 1, () -> new HeldTimerScenario(1, seen)),
                         PinnedJar.of("auction", 2, () -> new HeldTimerScenario(2, seen)))
@@ -75,6 +88,6 @@ public final class HeldTimerScenario extends TypedService {
         if (!List.copyOf(seen).equals(List.of("INDEX_BUILDING", "award", "lapse"))) {
             return "validity: the timers ran in the order " + seen;
         }
-        return result.highestView() == 0 ? "" : "calm: the held timers caused a view change";
+        return result.highestView() > 0 == changesView ? "" : "calm: the run ended in view " + result.highestView();
     }
 }

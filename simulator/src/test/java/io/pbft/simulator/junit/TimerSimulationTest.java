@@ -63,6 +63,19 @@ class TimerSimulationTest {
     }
 
     @Test
+    @Tag("slow")
+    void buildUsesTheGapsBetweenRequestsWithoutAViewChange() {
+        assertThat(HeldTimerScenario.firstPaceViolation(1)).isEmpty();
+    }
+
+    @Test
+    @Tag("slow")
+    void buildDoesNotProtectAPrimaryThatCensorsAClient() {
+        assertThat(HeldTimerScenario.firstViolation("--clients 1 --ops 4 --byzantine 0=censor=0", true))
+                .isEmpty();
+    }
+
+    @Test
     void timersSurviveAnEraChange() {
         SimResult result = run("--administrators 1 --replace-replica 0@300", ERA_CHANGE);
         // No client sets a timer in the new era, so its timers come from the old one.

@@ -52,6 +52,7 @@ public final class BugSearch implements LongFunction<String> {
     private final boolean jarChange;
     private final boolean pause;
     private final boolean hold;
+    private final boolean pace;
     private final boolean rejoin;
     private final boolean clientLoad;
     private final boolean overload;
@@ -70,7 +71,7 @@ public final class BugSearch implements LongFunction<String> {
      *     {@code work} selects {@link BatchBudgetScenario},
      *     {@code repair} selects {@link RepairScenario}, {@code outcomes} selects {@link OutcomeScenario},
      *     {@code exclusion} selects {@link ConfirmationDelay}, {@code jar-change} selects {@link JarChangeScenario},
-     *     {@code pause} selects {@link PauseScenario}, {@code hold} selects {@link HeldTimerScenario},
+     *     {@code pause} selects {@link PauseScenario}, {@code hold} or {@code pace} selects {@link HeldTimerScenario},
      *     {@code rejoin} selects {@link RejoinScenario}, {@code client-load} selects {@link ClientLoadScenario},
      *     {@code overload} selects {@link OverloadScenario}, {@code binding} selects {@link LogBindingScenario}, and
      *     {@code attack} runs the {@link AttackPlan} after it, for the seconds after that or ten minutes
@@ -91,6 +92,7 @@ public final class BugSearch implements LongFunction<String> {
         jarChange = words.remove("jar-change");
         pause = words.remove("pause");
         hold = words.remove("hold");
+        pace = words.remove("pace");
         rejoin = words.remove("rejoin");
         clientLoad = words.remove("client-load");
         overload = words.remove("overload");
@@ -135,6 +137,9 @@ public final class BugSearch implements LongFunction<String> {
         }
         if (hold) {
             return HeldTimerScenario.firstViolation(seed);
+        }
+        if (pace) {
+            return HeldTimerScenario.firstPaceViolation(seed);
         }
         if (rejoin) {
             return RejoinScenario.firstViolation(seed);

@@ -1,5 +1,6 @@
 package io.pbft.replica.core.ordering;
 
+import io.pbft.checkpoint.ServiceTimers;
 import io.pbft.protocol.ledger.FiredTimer;
 import io.pbft.protocol.message.Batch;
 import io.pbft.protocol.message.Signed;
@@ -29,6 +30,9 @@ public final class Proposer {
     private long nextSeq = 1;
 
     private long viewStartSeq;
+
+    /** The tick until which a further timer batch waits for the peers. */
+    private long timerPauseEndTick;
 
     public Proposer(
             ReplicaState state,
@@ -81,10 +85,24 @@ public final class Proposer {
     private void proposeTimerBatch(Effects out) {
         if (state.hasTimer() && lastAssignedSeq() == state.lastExecuted() && mayProposeInWindow() && !isLogFull()) {
             long timeMillis = clocks.batchTimeMillis();
-            if (state.isTimerDue(timeMillis)) {
+            if (state.isTimerDue(timeMillis) && !pausesTimerBatches()) {
+                int pauseMillis =
+                        Math.min(ServiceTimers.REPEAT_MILLIS_MIN, state.parameters.requestTimeoutMillis() / 4);
+                timerPauseEndTick = state.currentTick() + state.toTicks(pauseMillis);
                 propose(new Batch(timeMillis, List.of()), out);
             }
         }
+    }
+
+    /**
+     * Returns whether a timer batch would follow the previous one faster than the cluster absorbs them (rule: table pace).
+     * Until the outcome is confirmed, the peers may still be executing, and a request that arrived meanwhile may be unread.
+     * Until the checkpoint is stable, further batches bring the write throttle closer, which would delay the clients too.
+     */
+    private boolean pausesTimerBatches() {
+        return state.currentTick() < timerPauseEndTick
+                && (!state.outcomes.unconfirmed().isEmpty()
+                        || state.config.checkpointFrom(state.lowWaterMark() + 1) <= state.lastExecuted());
     }
 
     public void proposeNullRequests(Effects out) {

@@ -20,6 +20,7 @@ import java.util.Optional;
 import java.util.function.BiFunction;
 import java.util.function.Function;
 import java.util.function.Supplier;
+import java.util.function.UnaryOperator;
 import org.jspecify.annotations.Nullable;
 
 /** Fires the timers at the start of a batch. Replicas, replays and the test kits share this code. */
@@ -54,15 +55,21 @@ public final class DueTimers {
             Supplier<Optional<ScheduledTimer>> earliest,
             BiFunction<Operation, State, Bytes> machine,
             Transactions transactions) {
-        return fire(current, context, budget, true, earliest, machine, transactions);
+        return fire(current, context, budget, true, false, earliest, machine, transactions);
     }
 
-    /** @param keepsPayloads whether a failed timer can fire again, which needs feature level 5 */
+    /**
+     * Like the overload, with the parameters that only a cluster varies.
+     *
+     * @param keepsPayloads whether a failed timer can fire again, which needs feature level 5
+     * @param isIdle whether the batch has no operation for the state machine
+     */
     public static List<Input.TimerResult> fire(
             StateView current,
             Operation context,
             @Nullable WorkBudget budget,
             boolean keepsPayloads,
+            boolean isIdle,
             Supplier<Optional<ScheduledTimer>> earliest,
             BiFunction<Operation, State, Bytes> machine,
             Transactions transactions) {
@@ -83,10 +90,13 @@ public final class DueTimers {
                 long repeatMillis = call.timeMillis() + ServiceTimers.REPEAT_MILLIS_MIN;
                 StateWithTimers own = new StateWithTimers(state, repeatMillis, timer.owner(), () -> {});
                 own.timers().remove(timer);
+                UnaryOperator<Bytes> apply =
+                        bytes -> machine.apply(call.withPayload(timer.route().concat(bytes)), own);
                 // The limits do not apply, because a client could otherwise prevent an expiry by filling its quota.
                 return state.sizeLimit()
-                        .exempt(() ->
-                                machine.apply(call.withPayload(timer.route().concat(payload)), own));
+                        .exempt(() -> TablePace.paces(timer)
+                                ? TablePace.fire(timer, own.timers(), call.timeMillis(), isIdle, apply)
+                                : apply.apply(payload));
             });
             Input.Result result = deliver.apply(timer.content());
             ServiceCallTracker.ofThisThread().onResult(result.outcome());

@@ -73,6 +73,12 @@ public record TimerSchedule(
         put(new ScheduledTimer(route, name, dueMillis, payer, false, payload, Optional.empty()));
     }
 
+    /** Gives a waiting timer a deadline that may precede {@link #earliestMillis}, and puts a mark before its payload. */
+    void bringForward(Bytes timerRoute, String name, long timeMillis, Bytes mark) {
+        TimerSchedule own = new TimerSchedule(state, timerRoute, 0, payer, onChange, hasAlarms);
+        own.find(name).ifPresent(timer -> own.set(name, timeMillis, mark.concat(timer.content())));
+    }
+
     /** Makes the failed timers of this route's service due again. */
     public void retryFailed() {
         onChange.run();

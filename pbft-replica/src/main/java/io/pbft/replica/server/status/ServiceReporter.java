@@ -168,7 +168,8 @@ public final class ServiceReporter {
 
     private void addTable(TableProgress table, List<ServiceCondition> found) {
         if (!table.phase().equals("done")) {
-            found.add(new ServiceCondition(table.service(), table.phase(), table.table(), table.processed()));
+            found.add(new ServiceCondition(
+                    table.service(), table.phase(), table.table(), table.processed(), table.total()));
             if (table.staleIndexes() > 0 && found.size() < CONDITIONS_MAX) {
                 ServiceCondition stale = new ServiceCondition(
                         table.service(), ServiceCondition.STALE_INDEXES, table.table(), table.staleIndexes());

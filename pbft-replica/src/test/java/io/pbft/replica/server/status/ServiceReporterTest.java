@@ -69,6 +69,7 @@ class ServiceReporterTest {
         MemoryStateStore store = storeAfterActivation("bank", "rows");
         Bytes bank = Service.prefix("bank");
         store.state().put(bank.concat(Bytes.utf8("_work#rows#")), Bytes.fromHex("430000000000000007"));
+        store.state().put(bank.concat(Bytes.utf8("_check#rows#total#")), Bytes.fromHex("460000000000000009"));
         store.state().put(bank.concat(Bytes.utf8("_failed#rows##alice#")), Bytes.utf8("alice: invalid"));
         store.state().put(bank.concat(Bytes.utf8("_check#rows#mismatch#due#")), Bytes.utf8("rows#alice#"));
         store.state().put(bank.concat(Bytes.utf8("_duplicate#rows#due#monday#")), Bytes.EMPTY);
@@ -80,7 +81,7 @@ class ServiceReporterTest {
         assertThat(reporter.report(pinned, Map.of(), FeatureLevel.NEWEST).conditions())
                 .extracting(ServiceCondition::describe)
                 .containsExactly(
-                        "is converting the table rows (7 rows and index entries so far)",
+                        "is converting the table rows (7 of about 9 rows and index entries so far)",
                         "is correcting a stale index of the table rows, so earlier queries may have omitted rows",
                         "has at least 1 failed row in the table rows",
                         "has at least 1 duplicate key in the unique indexes of the table rows");

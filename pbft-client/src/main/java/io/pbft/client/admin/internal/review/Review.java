@@ -21,6 +21,16 @@ public record Review(List<Risk> risks, List<String> notes, List<String> explanat
             "The new version may take indexes offline, or fail to read stored rows. Run 'pbft service"
                     + " try --json' on a new backup, and pass its output to 'pbft proposal show --trial'.";
 
+    /** Follows each statement that a unique index may reject writes. */
+    public static final String TWO_VERSIONS =
+            "To avoid that, add it as a plain index in one version, and make it unique in the next, once"
+                    + " 'pbft status' no longer shows its build. That needs feature level 8.";
+
+    /** The note for a jar with a unique index. Only a trial can tell whether the activation builds that index. */
+    public static final String UNIQUE_INDEX =
+            "If this version adds or changes a unique index of a large table, every write that adds a key fails"
+                    + " until the index is built. " + TWO_VERSIONS;
+
     /**
      * Reviews actions of any kinds.
      *
@@ -40,6 +50,7 @@ public record Review(List<Risk> risks, List<String> notes, List<String> explanat
         }
         era.reviewResult(actions);
         jars.forEach(services::reviewCode);
+        services.reviewUniqueIndexes(actions, jars);
         return findings.toReview();
     }
 

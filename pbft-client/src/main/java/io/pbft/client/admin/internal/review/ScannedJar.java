@@ -7,5 +7,6 @@ import java.util.List;
  *
  * @param risks the likely causes of non-determinism in the service's own code
  * @param notes all other findings
+ * @param hasUniqueIndex whether the jar may declare a unique index
  */
-public record ScannedJar(List<String> risks, List<String> notes) {}
+public record ScannedJar(List<String> risks, List<String> notes, boolean hasUniqueIndex) {}

@@ -59,6 +59,21 @@ final class ServiceRisks {
         jar.notes().forEach(findings::note);
     }
 
+    /** A reviewer without the jar cannot rule out a unique index. The first version of a service has no rows to index. */
+    void reviewUniqueIndexes(List<Action> actions, List<ScannedJar> jars) {
+        List<Action.ChangeJar> changes = actions.stream()
+                .flatMap(action -> action instanceof Action.ChangeJar change ? Stream.of(change) : Stream.empty())
+                .filter(change -> !change.next().isRetired())
+                .toList();
+        if (changes.stream().anyMatch(change -> change.previousVersion() > 0)) {
+            if (jars.stream().anyMatch(ScannedJar::hasUniqueIndex)) {
+                findings.note(Review.UNIQUE_INDEX);
+            } else if (jars.size() < changes.size()) {
+                findings.explain(Review.UNIQUE_INDEX);
+            }
+        }
+    }
+
     /** Reviews the services and features with which the snapshot's cluster starts. */
     void reviewGenesis() {
         ClusterConfig genesis = snapshot.cluster();

@@ -217,13 +217,28 @@ class ReviewTest {
     @Test
     void lowerLimitIsReportedTogetherWithTheFindingsInTheJar() {
         activate(7, JarRules.newest(new WorkLimits(50_000_000, 100)));
-        jars = List.of(new ScannedJar(List.of("reads the clock"), List.of("native code")));
+        jars = List.of(new ScannedJar(List.of("reads the clock"), List.of("native code"), false));
 
         Review review = review(NEXT_JAR);
 
         assertThat(review.risks()).extracting(Risk::kind).containsExactly(AVAILABILITY, DATA);
         assertThat(review.risks().toString()).contains("from 50000000 to 10000000", "reads the clock");
         assertThat(review.notes().toString()).contains("from 100 to 500", "native code");
+    }
+
+    @Test
+    void upgradeThatMayBuildAUniqueIndexNamesTheTwoVersions() {
+        activate(8, JarRules.newest(WorkLimits.DEFAULT));
+        assertThat(review(NEXT_JAR).explanations()).contains(Review.UNIQUE_INDEX);
+
+        jars = List.of(new ScannedJar(List.of(), List.of(), false));
+        assertThat(review(NEXT_JAR).toString()).doesNotContain("unique");
+
+        jars = List.of(new ScannedJar(List.of(), List.of(), true));
+        assertThat(review(NEXT_JAR).notes()).singleElement().asString().contains("as a plain index in one version");
+        assertThat(review(new Action.ChangeJar(new JarVersion("shop", 1, Digest.of(new byte[1])), Digest.ZERO))
+                        .toString())
+                .doesNotContain("unique");
     }
 
     @Test
