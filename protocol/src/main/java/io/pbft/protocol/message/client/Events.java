@@ -12,7 +12,7 @@ import java.util.Optional;
  * One replica's response to a {@link FollowRequest}. It is unsigned, so only the connection authenticates it.
  *
  * @param upTo for {@link Availability#KEPT}, the position up to which {@code marks} covers the requested events. For {@link
- *     Availability#GONE}, the position after which all events are still retained
+ *     Availability#GONE}, the position from which the client can follow again
  * @param marks the end position and digest of each link of the {@link io.pbft.protocol.proof.EventChain}
  * @param content the encoded chain, if the client requested it
  */
@@ -23,7 +23,7 @@ public record Events(
     public enum Availability {
         /** The replica has the events. */
         KEPT(1),
-        /** Some of the events have been discarded. */
+        /** Some of the events have been discarded, or a migration has changed the data without events. */
         GONE(2),
         /** The cluster does not retain events. */
         NONE(3),
