@@ -9,8 +9,9 @@ public final class EventsEndedException extends PbftException {
     /** The reason why the subscription ended. */
     public enum Reason {
         /**
-         * The log does not contain the requested position. Either later events were already discarded, or the position
-         * is from before a restore or from a different cluster. Read the state again and follow from that read.
+         * The log lacks changes after the requested position. Later events were already discarded, a migration or conversion
+         * has changed the service's data, or the position is from before a restore or from a different cluster. Read the
+         * state again and follow from that read.
          */
         GONE,
         /** The cluster is configured not to store events. */

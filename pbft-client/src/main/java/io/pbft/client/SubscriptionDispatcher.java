@@ -169,8 +169,9 @@ final class SubscriptionDispatcher {
                 new EventsEndedException(
                         EventsEndedException.Reason.GONE,
                         place,
-                        "Cannot follow events: the requested position is no longer in the log, which starts after "
-                                + place + ". Read the state again and follow from the position of that read.");
+                        "Cannot follow events: the log lacks changes up to " + place + ", because it has discarded"
+                                + " them, or a migration has changed the service's data. Read the state again and"
+                                + " follow from the position of that read.");
             case NONE ->
                 new EventsEndedException(
                         EventsEndedException.Reason.NOT_KEPT,

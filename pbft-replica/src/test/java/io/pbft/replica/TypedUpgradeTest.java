@@ -441,7 +441,8 @@ class TypedUpgradeTest {
                         Services.of(new KvStateMachine()).withJars(jars))
                 .orElseThrow();
         Operation context = Operation.of(Bytes.EMPTY);
-        assertThatThrownBy(() -> services.change(List.of(lost), Map.of(), change, rules, context, store.state()))
+        assertThatThrownBy(
+                        () -> services.change(List.of(lost), Map.of(), change, rules, context, store.state(), () -> {}))
                 .isInstanceOf(MissingJarError.class);
         assertThat(migrations).isEmpty();
     }

@@ -6,6 +6,7 @@ import io.pbft.checkpoint.SizeLimit;
 import io.pbft.checkpoint.durable.LmdbStateStore;
 import io.pbft.crypto.Bytes;
 import io.pbft.crypto.Digest;
+import io.pbft.protocol.Administrators;
 import io.pbft.protocol.service.Service;
 import io.pbft.replica.VersionedService;
 import io.pbft.replica.core.Input;
@@ -39,7 +40,9 @@ final class MigrationChanges {
     private Digest digest = Digest.ZERO;
 
     MigrationChanges(LmdbStateStore store, List<Input.Event> emitted) {
-        this.events = emitted.size();
+        this.events = (int) emitted.stream()
+                .filter(event -> !Input.Event.isGap(Administrators.FIRST_ID, event.key()))
+                .count();
         store.forEachDifference(this::add);
         emitted.forEach(event -> addToDigest(event.key(), Optional.of(event.body())));
     }

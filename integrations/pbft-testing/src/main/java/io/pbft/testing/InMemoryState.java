@@ -271,7 +271,7 @@ public final class InMemoryState implements State {
         Optional<ServiceSchema> before = Optional.of(Activation.schemaOf(active));
         runOnWholeState(true, state -> {
             State own = new StateWithTimers(state, clockMillis, SizeLimit.NO_CLIENT, () -> {});
-            WorkMeter.runMigration(rules(), () -> Activation.run(next, version, before, context, own));
+            WorkMeter.runMigration(rules(), () -> Activation.run(next, version, before, context, own, () -> {}));
             FailedTimers.retry(state, service -> true);
             return true;
         });

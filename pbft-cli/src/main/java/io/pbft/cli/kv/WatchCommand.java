@@ -54,8 +54,8 @@ import picocli.CommandLine.Spec;
             "  pbft watch --dir D --service bank         the events of a named service",
             "",
             "To resume without gaps or duplicates, pass the position of the last processed line to" + " --after.",
-            "Exits with 1 if those changes are no longer retained, if the position predates a"
-                    + " restore, or if the client is revoked."
+            "Exits with 1 if those changes are no longer retained, if it reaches a migration or conversion of the"
+                    + " service's data, if the position predates a restore, or if the client is revoked."
         })
 public final class WatchCommand implements Callable<Integer> {
     @Spec
@@ -168,8 +168,8 @@ public final class WatchCommand implements Callable<Integer> {
         if (aheadOfCluster) {
             return String.valueOf(ended.getMessage());
         }
-        return "Cannot continue the watch: changes up to " + ended.place() + " are no longer retained, or the cluster"
-                + " was restored from a backup. Read the current "
+        return "Cannot continue the watch: changes up to " + ended.place() + " are no longer retained, a migration"
+                + " has changed the data, or the cluster was restored from a backup. Read the current "
                 + (service.isEmpty() ? "keys with pbft scan" : "state with pbft call --query")
                 + ", then continue with --after "
                 + ended.place();

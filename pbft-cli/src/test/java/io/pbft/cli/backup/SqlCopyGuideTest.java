@@ -3,13 +3,21 @@ package io.pbft.cli.backup;
 import static io.pbft.cli.ClusterFixture.run;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.pbft.cli.CommandRun;
 import io.pbft.cli.Eventually;
 import io.pbft.cli.Replicas;
 import io.pbft.client.ClientConfig;
+import io.pbft.client.EventsEndedException;
+import io.pbft.client.Follower;
 import io.pbft.client.PbftClient;
+import io.pbft.client.PbftException;
+import io.pbft.crypto.Bytes;
+import io.pbft.protocol.Emitted;
+import io.pbft.protocol.Place;
 import io.pbft.protocol.service.Command;
 import io.pbft.protocol.service.Service;
 import io.pbft.protocol.service.TypedOperations;
+import io.pbft.replica.Releases;
 import io.pbft.replica.kv.KvStateMachine;
 import io.pbft.replica.server.NewCluster;
 import io.pbft.replica.service.Services;
@@ -66,6 +74,11 @@ class SqlCopyGuideTest {
         }
     }
 
+    private static Releases releases() {
+        return Releases.of("bank", 1, new Bank().create())
+                .with(2, new Bank().create(), state -> ACCOUNTS.delete(state, "0"));
+    }
+
     /** The sequence number of each write. */
     private final List<Long> writes = new CopyOnWriteArrayList<>();
 
@@ -75,13 +88,13 @@ class SqlCopyGuideTest {
     private Path dir;
 
     @Test
-    void copyContinuesFromTheExportWithoutAGapOrADuplicate() throws Exception {
+    void copyContinuesFromTheExportWithoutAGapOrADuplicateUntilAMigration() throws Exception {
         String guide = Files.readString(Path.of("../docs/how-to/export-a-table.md"));
         String mirror = guide.split("```(python)?", -1)[1];
         NewCluster.local(4).in(dir);
         try (Replicas replicas = new Replicas();
                 PbftClient client = PbftClient.connect(ClientConfig.fromDirectory(dir, 0))) {
-            replicas.startFour(dir, () -> Services.of(new KvStateMachine()).with("bank", new Bank().create()));
+            replicas.startFour(dir, () -> Services.of(new KvStateMachine()).with("bank", releases()));
             CompletableFuture<Void> load = CompletableFuture.runAsync(() -> {
                 while (writes.size() < writesMax) {
                     writes.add(
@@ -126,7 +139,46 @@ class SqlCopyGuideTest {
                         mirror);
             }
             assertCopyHas(writes.size());
+            assertMigrationEndsTheCopy(client);
         }
+    }
+
+    private void assertMigrationEndsTheCopy(PbftClient client) throws Exception {
+        String position = select("place FROM position").get(0);
+        CompletableFuture<Object> bank = firstCallback(client, Service.prefix("bank"), position);
+        CompletableFuture<Object> other = firstCallback(client, Bytes.utf8("other"), position);
+
+        run("upgrade", "activate", "--dir", dir, "--service=bank=2", "--accept-risks");
+        client.call(Service.prefix("bank").concat(TypedOperations.encode(new Write(writes.size()))));
+        run("put", "--dir", dir, "other", "value");
+
+        assertThat(other.get()).isInstanceOf(Emitted.class);
+        EventsEndedException end = (EventsEndedException) bank.get();
+        assertThat(end.reason()).isEqualTo(EventsEndedException.Reason.GONE);
+        CommandRun watch = CommandRun.of("watch", "--dir", dir, "--service=bank", "accounts", "--after", position);
+        assertThat(watch.exit()).isEqualTo(1);
+        assertThat(watch.out()).isEmpty();
+        assertThat(watch.err()).contains("migration", "--after " + end.place());
+        assertThat(run("watch", "--dir", dir, "--service=bank", "--after", end.place(), "--limit=1"))
+                .contains("\"id\":\"" + writes.size());
+    }
+
+    /** Returns the first event of a watch, or the cause of its end. */
+    private static CompletableFuture<Object> firstCallback(PbftClient client, Bytes prefix, String after) {
+        CompletableFuture<Object> first = new CompletableFuture<>();
+        Follower<Emitted> follower = new Follower<>() {
+            @Override
+            public void onEvents(List<Emitted> events) {
+                first.complete(events.getFirst());
+            }
+
+            @Override
+            public void onEnd(PbftException cause) {
+                first.complete(cause);
+            }
+        };
+        client.follow(prefix, Place.parse(after), follower).sync().join();
+        return first;
     }
 
     private void assertCopyHas(int count) throws Exception {

@@ -155,7 +155,7 @@ class PinnedJarTest {
         Action.ChangeJar change = new Action.ChangeJar(jar.version(), Digest.ZERO);
         State state = new MemoryStateStore(new MemoryStateStore.Disk()).state();
         assertThatThrownBy(() -> services.change(
-                        List.of(), Map.of(), change, Optional.empty(), Operation.of(Bytes.EMPTY), state))
+                        List.of(), Map.of(), change, Optional.empty(), Operation.of(Bytes.EMPTY), state, () -> {}))
                 .hasMessageEndingWith("constructor without parameters");
     }
 
@@ -194,7 +194,8 @@ class PinnedJarTest {
                         new Action.ChangeJar(jar.version(), Digest.ZERO),
                         Optional.empty(),
                         Operation.of(Bytes.EMPTY),
-                        state),
+                        state,
+                        () -> {}),
                 Map.of());
 
         assertThat(services.apply(Operation.of(TestJars.CALL), state).toUtf8()).isEqualTo("own");

@@ -3,6 +3,7 @@ package io.pbft.replica.core;
 import io.pbft.checkpoint.StateView;
 import io.pbft.crypto.Bytes;
 import io.pbft.crypto.Digest;
+import io.pbft.protocol.Administrators;
 import io.pbft.protocol.Outcome;
 import io.pbft.protocol.Verified;
 import io.pbft.protocol.membership.FeatureLevel;
@@ -135,7 +136,25 @@ public sealed interface Input {
     }
 
     /** An event that an operation emitted with {@link io.pbft.checkpoint.State#emit}. */
-    record Event(Bytes key, Bytes body) {}
+    record Event(Bytes key, Bytes body) {
+        /** Lies outside the keys of all services. */
+        private static final Bytes GAP_KEY = Bytes.fromHex("ffff").concat(Bytes.utf8("pbft.gap"));
+
+        /**
+         * Returns the record that an activation has changed the data of a service without events. The event log stores it like
+         * an event, but the watches of that service end at it (rule: migrations end watches).
+         *
+         * @param service the prefix of the service's keys, which is empty for the unnamed service
+         */
+        public static Event gap(Bytes service) {
+            return new Event(GAP_KEY, service);
+        }
+
+        /** Also checks the client, because a state machine without named services may let its clients choose any key. */
+        public static boolean isGap(int client, Bytes key) {
+            return client >= Administrators.FIRST_ID && key.equals(GAP_KEY);
+        }
+    }
 
     /**
      * The driver has recorded this outcome for the running batch, and a quorum must confirm it before clients see it

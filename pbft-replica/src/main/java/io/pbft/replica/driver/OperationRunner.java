@@ -54,7 +54,7 @@ import java.util.function.BiConsumer;
 import java.util.function.Consumer;
 import java.util.function.Function;
 import java.util.function.Supplier;
-import java.util.function.ToIntFunction;
+import java.util.function.ToIntBiFunction;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -370,7 +370,7 @@ final class OperationRunner {
                 Math.min(AdminResult.RegistrationPage.BYTES_MAX, batch.budget().shareBytes() / 2);
         return switch (operation) {
             case ApprovedChange(ServiceChange change, var _) ->
-                runActivation(client, budgetMeter, events, view -> versions.activate(change, view));
+                runActivation(client, budgetMeter, events, (state, view) -> versions.activate(change, state, view));
             case ApprovedChange(JarChange change, var _) -> {
                 Operation context = newOperation(batch, call, Limits.RESULT_BYTES_MAX)
                         .withPayload(Bytes.EMPTY)
@@ -432,13 +432,14 @@ final class OperationRunner {
             int client,
             ResultBudget.Meter budgetMeter,
             OperationView.EventBudget events,
-            ToIntFunction<State> activation) {
+            ToIntBiFunction<State, OperationView> activation) {
         OperationView view = openView(client, events);
         State state = withTimers(view, client);
         Input.Result result = runCatching(
                 OperationFailure.Kind.ACTIVATION,
                 client,
-                () -> new AdminResult.ChangeResult(AdminResult.Verdict.DONE, activation.applyAsInt(state)).encode());
+                () -> new AdminResult.ChangeResult(AdminResult.Verdict.DONE, activation.applyAsInt(state, view))
+                        .encode());
         if (!budgetMeter.tryCharge(client, result.content().size())) {
             // Only an error message can be this long. Its beginning is more useful than RESULTS_FULL.
             result = new Input.Result(result.outcome(), truncateMessage(result.content()));

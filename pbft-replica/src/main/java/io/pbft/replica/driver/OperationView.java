@@ -14,6 +14,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.Set;
 import java.util.SortedMap;
 import java.util.TreeMap;
 import java.util.function.Consumer;
@@ -199,6 +200,15 @@ public final class OperationView implements State {
         eventBudget.remainingBytes -= bytes;
         emittedBytes += bytes;
         events.add(new Input.Event(key, body));
+    }
+
+    /** Adds a gap for a service. It bypasses the budget, so that the events of clients cannot fail an activation. */
+    void addGap(Bytes service) {
+        events.add(Input.Event.gap(service));
+    }
+
+    Set<Bytes> writtenKeys() {
+        return finalValues.keySet();
     }
 
     /** Returns the emitted events in order. */

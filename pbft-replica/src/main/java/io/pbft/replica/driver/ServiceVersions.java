@@ -1,6 +1,7 @@
 package io.pbft.replica.driver;
 
 import io.pbft.checkpoint.State;
+import io.pbft.crypto.Bytes;
 import io.pbft.protocol.ConfigException;
 import io.pbft.protocol.governance.Action;
 import io.pbft.protocol.legacy.LayerChecks;
@@ -10,6 +11,7 @@ import io.pbft.protocol.membership.JarRules;
 import io.pbft.protocol.membership.OutcomeConfirmation;
 import io.pbft.protocol.membership.ServiceChange;
 import io.pbft.protocol.service.JarVersion;
+import io.pbft.protocol.service.Service;
 import io.pbft.replica.Operation;
 import io.pbft.replica.Releases;
 import io.pbft.replica.StateMachine;
@@ -20,12 +22,13 @@ import io.pbft.replica.host.limits.EmbeddedCode;
 import io.pbft.replica.host.limits.ServiceCallTracker;
 import io.pbft.replica.host.timer.FailedTimers;
 import io.pbft.replica.host.timer.TimerSchedule;
+import io.pbft.replica.timer.TimerTable;
 import java.util.List;
 import java.util.Optional;
 import java.util.ServiceConfigurationError;
 import java.util.function.Predicate;
 import java.util.function.Supplier;
-import java.util.function.ToIntFunction;
+import java.util.function.ToIntBiFunction;
 import org.jspecify.annotations.Nullable;
 
 /** Selects the code of the services that the replicated state names, and activates new versions. Not thread-safe. */
@@ -99,15 +102,17 @@ final class ServiceVersions {
      * machine can run jars at all, and otherwise throws, which halts the replica. An exception inside the function
      * would become the operation's result instead, and this replica would diverge from peers that activate the jar.
      */
-    ToIntFunction<State> jarActivation(Operation context, Action.ChangeJar change) {
+    ToIntBiFunction<State, OperationView> jarActivation(Operation context, Action.ChangeJar change) {
         PinnedServices services = requirePinnedServices();
         ServiceCallTracker.ofThisThread().beginMigration(change.next().service());
-        return view -> {
+        return (view, base) -> {
+            Runnable onDataChanged =
+                    () -> endWatches(base, Service.prefix(change.next().service()));
             Optional<JarRules> rules = settings.rulesFor(change);
             retryFailedTimers(view, change.next().service()::equals);
             try {
-                settings.setJars(retryWithJar(
-                        () -> services.change(settings.jars(), settings.rules(), change, rules, context, view)));
+                settings.setJars(retryWithJar(() -> services.change(
+                        settings.jars(), settings.rules(), change, rules, context, view, onDataChanged)));
             } catch (ServiceConfigurationError e) {
                 throw new Releases.MissingReleaseError(String.valueOf(e.getMessage()));
             }
@@ -116,8 +121,18 @@ final class ServiceVersions {
         };
     }
 
-    /** Activates a version of a service for an administrator, or reads the active version. */
-    int activate(ServiceChange change, State view) {
+    private void endWatches(OperationView base, Bytes service) {
+        if (settings.isActive(Feature.MIGRATION_GAPS)) {
+            base.addGap(service);
+        }
+    }
+
+    /**
+     * Activates a version of a service for an administrator, or reads the active version.
+     *
+     * @param base the view that {@code view} extends with timers
+     */
+    int activate(ServiceChange change, State view, OperationView base) {
         ServiceCallTracker.ofThisThread().beginMigration(change.service());
         if (change.fromVersion() == 0 && !(stateMachine instanceof Releases)) {
             // This is the version query of a 0.2.0 client. Replicas of 0.2.0 fail it unless the outermost state machine
@@ -146,9 +161,21 @@ final class ServiceVersions {
             retryFailedTimers(
                     view, name -> JarVersion.find(settings.jars(), name).isEmpty());
         }
-        return VersionedService.find(unpinnedServices(), change.service())
+        int version = VersionedService.find(unpinnedServices(), change.service())
                 .activation()
                 .activate(change.fromVersion(), change.toVersion(), view);
+        // A Releases may wrap several services, so only the written keys identify those that it has migrated.
+        base.writtenKeys().stream()
+                .filter(ServiceVersions::isServiceData)
+                .map(key -> key.slice(0, key.size() - Service.withoutPrefix(key).size()))
+                .distinct()
+                .forEach(service -> endWatches(base, service));
+        return version;
+    }
+
+    private static boolean isServiceData(Bytes key) {
+        Bytes own = Service.withoutPrefix(key);
+        return !own.equals(VersionedService.ACTIVE_VERSION_KEY) && !own.startsWith(TimerTable.KEY_PREFIX);
     }
 
     private static void retryFailedTimers(State view, Predicate<String> services) {

@@ -28,6 +28,8 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
 import java.util.TreeMap;
+import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.function.Consumer;
 
 /**
  * Migrates and checks the data of a service for its next version, from feature level 5 on. The messages become
@@ -66,15 +68,25 @@ public final class Activation {
      *
      * @param before is empty if the types of the stored data are unknown
      * @param own the state of the service, without a meter
+     * @param onDataChanged runs at the end if the migration has written a key, or a table converts its rows
      */
     public static ServiceSchema run(
-            ServiceProvider provider, int version, Optional<ServiceSchema> before, Operation context, State own) {
+            ServiceProvider provider,
+            int version,
+            Optional<ServiceSchema> before,
+            Operation context,
+            State own,
+            Runnable onDataChanged) {
         Optional<TypedService> typed = provider.typedService();
         Optional<Integer> migrated = before.map(ServiceSchema::migration);
         TableChanges tables = new TableChanges(provider.tables());
         TableChanges.beginMigration();
-        State metered =
-                MeteredState.of(own, key -> tables.onMigrationPut(own, key), key -> tables.onMigrationDelete(own, key));
+        AtomicBoolean hasWritten = new AtomicBoolean();
+        Consumer<Bytes> onWrite = _ -> hasWritten.set(true);
+        State metered = MeteredState.of(
+                own,
+                onWrite.andThen(key -> tables.onMigrationPut(own, key)),
+                onWrite.andThen(key -> tables.onMigrationDelete(own, key)));
         provider.migrate(metered);
         typed.ifPresent(service -> Migrations.of(service).run(version, migrated, context, metered));
 
@@ -91,6 +103,9 @@ public final class Activation {
                 version,
                 before.isPresent() && !before.get().tables().isEmpty());
         JarMachine.releaseTimers(own);
+        if (hasWritten.get() || tables.convertsRows(own)) {
+            onDataChanged.run();
+        }
         return typed.isPresent() ? next : new ServiceSchema(migrated.orElse(0), next.tables(), next.timers());
     }
 

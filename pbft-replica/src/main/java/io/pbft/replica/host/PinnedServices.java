@@ -255,6 +255,7 @@ public final class PinnedServices implements JarHost.ActiveJars {
      *
      * @param context supplies the time, the organizations and the random values of a typed migration
      * @param state the state of all services
+     * @param onDataChanged see {@link Activation#run}
      * @throws MissingJarError if the change is valid but the store lacks a jar that it needs. The state is then unchanged
      * @throws ServiceConfigurationError if the change needs the replaced jar, which does not start here
      */
@@ -264,7 +265,8 @@ public final class PinnedServices implements JarHost.ActiveJars {
             Action.ChangeJar change,
             Optional<JarRules> rules,
             Operation context,
-            State state) {
+            State state,
+            Runnable onDataChanged) {
         JarVersion next = change.next();
         State own = ServiceState.ofService(state, Service.prefix(next.service()), false);
         Optional<JarVersion> before = JarVersion.find(active, next.service());
@@ -303,7 +305,7 @@ public final class PinnedServices implements JarHost.ActiveJars {
                     rules.get(),
                     provider -> previous == 0
                             ? Activation.runFirst(provider, next.version(), own)
-                            : Activation.run(provider, next.version(), known, context, own));
+                            : Activation.run(provider, next.version(), known, context, own, onDataChanged));
             if (stored.isPresent() || schema.hasTypes()) {
                 schema.write(state, next.service());
             }

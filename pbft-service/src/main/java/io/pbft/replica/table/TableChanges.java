@@ -157,6 +157,13 @@ public final class TableChanges {
         }
     }
 
+    /** Returns whether a table had rows of an earlier version at the last activation. */
+    public boolean convertsRows(StateView view) {
+        return tables.values().stream()
+                .flatMap(table -> view.get(table.layout.codeOf("")).stream())
+                .anyMatch(versions -> versions.toUtf8().contains(","));
+    }
+
     /** Steps for a table that the activation cannot finish would only lengthen its pause. */
     private static boolean isSmall(StateView view, String table) {
         Scan rows = new Scan(view, Layout.path(table), Bytes.EMPTY);

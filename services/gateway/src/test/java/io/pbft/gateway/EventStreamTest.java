@@ -137,6 +137,27 @@ class EventStreamTest extends GatewayFixture {
         }
     }
 
+    @Test
+    void migrationEndsTheStreamsOfItsServiceWithAGap() throws IOException {
+        start(PATIENT);
+        long seq = json(post("notes/operations", "1")).get("seq").asLong();
+        Stream<String> other = events("?prefix=%22mig");
+        try (Socket live = open("GET /v1/services/notes/events?after=" + seq, LOCAL_CALLER)) {
+            assertThat(status(live)).isEqualTo("200");
+            cluster.activate("notes", 2);
+            assertThat(new BufferedReader(new InputStreamReader(live.getInputStream(), StandardCharsets.UTF_8))
+                            .lines()
+                            .filter(line -> line.matches("event: (gap|end)"))
+                            .findFirst())
+                    .contains("event: gap");
+        }
+        try (Socket late = open("GET /v1/services/notes/events?after=" + seq, LOCAL_CALLER)) {
+            assertThat(status(late)).isEqualTo("410");
+        }
+        post("echo/operations", "\"migrated\"");
+        assertThat(firstEvents(other, 1).getFirst().get("body").asText()).isEqualTo("migrated");
+    }
+
     /** The stalled streams stop at different events, which together exceed the client's budget of 1 MiB. */
     @Test
     @Tag("long")

@@ -342,9 +342,10 @@ public final class RunCheckers implements RunObserver {
         if (!executed.deferredCalls().isEmpty()) {
             world.hitProbe(CoverageProbes.CALL_DEFERRED);
         }
-        orderCheck.onExecuted(replica, budgetCheck.onExecuted(replica, batch, executed));
+        Effect.Execute served = budgetCheck.onExecuted(replica, batch, executed);
+        orderCheck.onExecuted(replica, served);
         history.checkPositions(orderCheck);
-        subscriptionCheck.onExecuted(executed);
+        subscriptionCheck.onExecuted(served.calls(), executed);
         timerCheck.onExecuted(batch, executed);
     }
 

@@ -4,18 +4,23 @@ import io.pbft.crypto.Bytes;
 import io.pbft.protocol.Emitted;
 import io.pbft.protocol.Outcome;
 import io.pbft.protocol.Place;
+import io.pbft.protocol.membership.ApprovedChange;
+import io.pbft.protocol.membership.Feature;
+import io.pbft.protocol.membership.ServiceChange;
 import io.pbft.protocol.proof.EventChain;
+import io.pbft.replica.core.Effect;
 import io.pbft.replica.core.Input;
 import io.pbft.replica.core.replicated.EventLog;
+import io.pbft.simulator.workload.WorkloadVersions;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Map;
 import java.util.TreeMap;
-import java.util.stream.Stream;
 
 /**
- * Checks that subscribers receive exactly the emitted events, once each and in order. The first correct replica to
- * execute a batch defines its events. Events of failed operations are ignored even if the replica reports them. Not
- * thread-safe.
+ * Checks that subscribers receive exactly the emitted events, once each and in order, and that no watch continues across a
+ * migration. The first correct replica to execute a batch defines its events. Events of failed operations are ignored even if
+ * the replica reports them. Not thread-safe.
  */
 public final class SubscriptionCheck {
     private record Event(Place position, Bytes key, Bytes body) {}
@@ -23,6 +28,11 @@ public final class SubscriptionCheck {
     private final ViolationCollector findings;
     private final int eventBytesMax;
     private final TreeMap<Place, Event> emittedEvents = new TreeMap<>();
+
+    /** The prefix of the migrated service at each gap. */
+    private final TreeMap<Place, Bytes> gaps = new TreeMap<>();
+
+    private int featureLevel;
 
     /** The highest sequence number that a correct replica has executed. */
     private long executedSeq;
@@ -50,29 +60,30 @@ public final class SubscriptionCheck {
         smallestCapacity = Math.min(smallestCapacity, bytes);
     }
 
-    /** Records the events of a batch that a correct replica executed. */
-    public void onExecuted(Input.Executed batch) {
+    /**
+     * Records the events of a batch that a correct replica executed.
+     *
+     * @param calls the calls that have a result
+     */
+    void onExecuted(List<Effect.OperationCall> calls, Input.Executed batch) {
         if (eventBytesMax == 0 || batch.seq() <= executedSeq) {
             return;
         }
         executedSeq = batch.seq();
         int index = 0;
-        Stream<Input.Result> timers = batch.timers().stream().map(Input.TimerResult::result);
-        for (Input.Result result :
-                Stream.concat(timers, batch.results().stream()).toList()) {
-            if (result.outcome() != Outcome.EXECUTED) {
-                continue;
-            }
-            for (Input.Event event : result.events()) {
-                Place place = new Place(batch.seq(), index++);
-                emittedEvents.put(place, new Event(place, event.key(), event.body()));
-                emittedBytes += EventChain.LINK_HEADER_BYTES
-                        + EventLog.BLOCK_OVERHEAD_BYTES
-                        + EventChain.EVENT_OVERHEAD_BYTES
-                        + event.key().size()
-                        + event.body().size();
+        for (Input.TimerResult timer : batch.timers()) {
+            index = record(batch.seq(), index, Emitted.TIMER, timer.result());
+        }
+        for (int i = 0; i < calls.size(); i++) {
+            int known = gaps.size();
+            index = record(
+                    batch.seq(), index, calls.get(i).client(), batch.results().get(i));
+            if (gaps.size() == known
+                    && mustLeaveGap(calls.get(i), batch.results().get(i))) {
+                findings.report(Check.FOLLOWERS, "the migration at sequence number " + batch.seq() + " ends no watch");
             }
         }
+        featureLevel = batch.featureLevel();
         deferredChecks.removeIf(delivered -> {
             boolean known = delivered.seq() <= executedSeq;
             if (known) {
@@ -80,6 +91,50 @@ public final class SubscriptionCheck {
             }
             return known;
         });
+    }
+
+    /** Returns the index of the batch's next event. */
+    private int record(long seq, int firstIndex, int client, Input.Result result) {
+        int index = firstIndex;
+        for (Input.Event event : result.outcome() == Outcome.EXECUTED ? result.events() : List.<Input.Event>of()) {
+            Place place = new Place(seq, index++);
+            if (Input.Event.isGap(client, event.key())) {
+                gaps.put(place, event.body());
+            } else {
+                emittedEvents.put(place, new Event(place, event.key(), event.body()));
+            }
+            emittedBytes += EventChain.LINK_HEADER_BYTES
+                    + EventLog.BLOCK_OVERHEAD_BYTES
+                    + EventChain.EVENT_OVERHEAD_BYTES
+                    + event.key().size()
+                    + event.body().size();
+        }
+        return index;
+    }
+
+    /** Every migration of the built-in workload writes a key. The migrations of other services are unknown here. */
+    private boolean mustLeaveGap(Effect.OperationCall call, Input.Result result) {
+        return Feature.MIGRATION_GAPS.isActiveAt(featureLevel)
+                && result.outcome() == Outcome.EXECUTED
+                && call.admin() instanceof ApprovedChange(ServiceChange change, var _)
+                && change.service().equals(WorkloadVersions.SERVICE_NAME)
+                && !change.isVersionQuery();
+    }
+
+    /** Returns the first gap that concerns a subscriber, or {@link Place#NOW}. No subscriber names a service in its prefix. */
+    private Place nextGap(Bytes prefix, Place after) {
+        return gaps.tailMap(after, false).entrySet().stream()
+                .filter(gap -> prefix.isEmpty() || gap.getValue().isEmpty())
+                .map(Map.Entry::getKey)
+                .findFirst()
+                .orElse(Place.NOW);
+    }
+
+    private void checkNoGap(int client, Bytes prefix, Place after, Place upTo) {
+        Place gap = nextGap(prefix, after);
+        if (gap.compareTo(upTo) <= 0) {
+            report(client, after, "continued to position " + upTo + " across the migration at " + gap);
+        }
     }
 
     private void runOnceExecuted(Place upTo, Runnable check) {
@@ -112,6 +167,7 @@ public final class SubscriptionCheck {
                 .map(event -> new Event(event.place(), event.key(), event.body()))
                 .toList();
         runOnceExecuted(upTo, () -> {
+            checkNoGap(client, prefix, after, upTo);
             List<Event> expected = expectedEvents(prefix, after, upTo);
             if (!found.equals(expected)) {
                 report(
@@ -129,6 +185,7 @@ public final class SubscriptionCheck {
      */
     public void onNoMoreEvents(int client, Bytes prefix, Place after, Place upTo, long repliedSeq) {
         runOnceExecuted(upTo, () -> {
+            checkNoGap(client, prefix, after, upTo);
             List<Event> missed = expectedEvents(prefix, after, upTo);
             if (!missed.isEmpty()) {
                 report(
@@ -146,11 +203,17 @@ public final class SubscriptionCheck {
         }
     }
 
-    /** Checks a report that the requested events were evicted from the event log. */
-    public void onEvicted(int client, Place after) {
-        if (emittedBytes <= smallestCapacity) {
-            report(client, after, "was notified of evicted events, but the event log was never full");
-        }
+    /** Checks a report that the changes up to {@code upTo} are gone. Unless the log was full, only a gap can justify it. */
+    public void onGone(int client, Bytes prefix, Place after, Place upTo) {
+        runOnceExecuted(upTo, () -> {
+            Place gap = nextGap(prefix, after);
+            if (emittedBytes <= smallestCapacity
+                    && (gap.equals(Place.NOW)
+                            || gap.compareTo(upTo) < 0
+                            || !expectedEvents(prefix, after, gap).isEmpty())) {
+                report(client, after, "was notified of evicted events, but the event log was never full");
+            }
+        });
     }
 
     /** Simulated subscribers resume only at positions that the cluster reported, so this is always a violation. */

@@ -91,7 +91,7 @@ final class JarSeries {
         ServiceSchema before = Activation.schemaOf(providers(version - 1).get(0));
         Consumer<State> migration = own -> {
             if (rules.has(Feature.JAR_LEVELS)) {
-                Activation.run(provider, version, Optional.of(before), context.withPayload(Bytes.EMPTY), own);
+                Activation.run(provider, version, Optional.of(before), context.withPayload(Bytes.EMPTY), own, () -> {});
             } else {
                 provider.migrate(MeteredState.of(own));
                 provider.tables().migrate(MeteredState.of(own));

@@ -78,7 +78,7 @@ final class EventSubscriber {
             case Effect.EndSubscription end -> {
                 world.hitProbe("events " + end.reason());
                 if (end.reason() == Events.Availability.GONE) {
-                    subscriptionCheck.onEvicted(client, lastPosition);
+                    subscriptionCheck.onGone(client, prefix, lastPosition, end.position());
                     lastPosition = end.position();
                 }
                 subscribe();

@@ -21,7 +21,7 @@ public final class WorkloadVersions {
     /** The highest version that an option may name. */
     public static final int VERSION_MAX = 1_000;
 
-    static final String SERVICE_NAME = "simulated";
+    public static final String SERVICE_NAME = "simulated";
     private static final Bytes MIGRATED_VERSION_KEY = Bytes.utf8("version");
     private static final Bytes ACTIVE_VERSION_KEY = Bytes.wrap(new byte[] {(byte) 0xFF, 0});
 

@@ -18,6 +18,7 @@ import io.pbft.protocol.service.Service;
 import io.pbft.replica.core.Effect;
 import io.pbft.replica.core.Effects;
 import io.pbft.replica.core.IgnoreReason;
+import io.pbft.replica.core.Input;
 import io.pbft.replica.core.admin.Registry;
 import io.pbft.replica.core.state.ReplicaState;
 import io.pbft.replica.core.state.ResponseQuota;
@@ -67,6 +68,9 @@ public final class EventSubscriptions {
 
     /** The only account of {@link #sharedQuota}. */
     private static final int SHARED_ACCOUNT = 0;
+
+    /** Starts the keys of all named services. */
+    private static final Bytes NAMED_KEYS = Bytes.wrap(new byte[] {Service.NAMED});
 
     private static final class PendingRequest implements Comparable<PendingRequest> {
         final Client client;
@@ -427,12 +431,13 @@ public final class EventSubscriptions {
      */
     private boolean isWithinGrant(int client, FollowRequest subscribe) {
         GrantedClients granted = registry.ownership().granted();
-        return subscribe.matches(Bytes.wrap(new byte[] {Service.NAMED}))
-                ? !granted.contains(client)
-                : granted.mayUse(client, subscribe.prefix());
+        return subscribe.matches(NAMED_KEYS) ? !granted.contains(client) : granted.mayUse(client, subscribe.prefix());
     }
 
-    /** Finds the events after the requested position, as far as one response and one turn allow, and charges for it. */
+    /**
+     * Finds the events after the requested position, as far as one response and one turn allow, and charges for it. The search
+     * stops at a gap, which it reports once the subscriber has all events before it (rule: migrations end watches).
+     */
     private Events searchEventLog(int client, PendingRequest pending) {
         FollowRequest subscribe = pending.request;
         if (pending.logLoadCount != state.eventLog.loadCount()) {
@@ -447,6 +452,7 @@ public final class EventSubscriptions {
         long decodedBefore = state.eventLog.decodedBytes();
         long scanned = 0;
         long matched = 0;
+        boolean isAtGap = false;
         for (List<Emitted> batch = nextBatch(pending, Math.max(first, pending.searchedUpToSeq + 1));
                 !batch.isEmpty();
                 batch = nextBatch(pending, batch.get(0).place().seq() + 1)) {
@@ -459,7 +465,11 @@ public final class EventSubscriptions {
                 bytesLeft -= (int) EventChain.encodedSize(chainEvents);
             }
             if (chainEvents.size() < wanted.size()) {
-                upTo = chain.marks().get(chain.marks().size() - 1).position();
+                // Any single event fits into a response, so only a gap can leave the chain empty.
+                isAtGap = chain.marks().isEmpty();
+                upTo = isAtGap
+                        ? wanted.getFirst().place()
+                        : chain.marks().getLast().position();
                 break;
             }
             scanned += EventChain.encodedSize(batch);
@@ -470,6 +480,9 @@ public final class EventSubscriptions {
         }
         long decoded = state.eventLog.decodedBytes() - decodedBefore;
         charge(client, matched * MATCH_COST + Math.max(decoded, Limits.EVENTS_BYTES_MAX - bytesLeft));
+        if (isAtGap) {
+            return new Events(subscribe, Availability.GONE, upTo);
+        }
         List<ChainMark> marks = chain.marks();
         if (marks.isEmpty()) {
             pending.searchedUpToSeq = upTo.seq();
@@ -489,15 +502,30 @@ public final class EventSubscriptions {
 
     private static List<Emitted> matchingEvents(List<Emitted> batch, FollowRequest subscribe) {
         return batch.stream()
-                .filter(event -> subscribe.matches(event.key()) && event.place().compareTo(subscribe.after()) > 0)
+                .filter(event ->
+                        isGap(event) ? followsService(subscribe, event.body()) : subscribe.matches(event.key()))
+                .filter(event -> event.place().compareTo(subscribe.after()) > 0)
                 .toList();
     }
 
-    /** Returns the longest prefix of {@code events} that fits into a link of {@code bytesLeft} bytes. */
+    private static boolean isGap(Emitted event) {
+        return Input.Event.isGap(event.client(), event.key());
+    }
+
+    /** Returns whether a request can match an event of the service with this prefix. */
+    private static boolean followsService(FollowRequest subscribe, Bytes service) {
+        return service.isEmpty()
+                ? !subscribe.prefix().startsWith(NAMED_KEYS)
+                : subscribe.prefix().startsWith(service) || subscribe.matches(service);
+    }
+
+    /** Returns the longest prefix of {@code events} that has no gap, and fits into a link of {@code bytesLeft} bytes. */
     private static List<Emitted> prefixThatFits(List<Emitted> events, int bytesLeft) {
         int left = bytesLeft - EventChain.LINK_HEADER_BYTES;
         int count = 0;
-        while (count < events.size() && left >= EventChain.encodedSize(events.get(count))) {
+        while (count < events.size()
+                && !isGap(events.get(count))
+                && left >= EventChain.encodedSize(events.get(count))) {
             left -= EventChain.encodedSize(events.get(count));
             count++;
         }

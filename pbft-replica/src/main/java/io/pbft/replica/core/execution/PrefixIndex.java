@@ -2,6 +2,7 @@ package io.pbft.replica.core.execution;
 
 import io.pbft.crypto.Bytes;
 import io.pbft.protocol.Emitted;
+import io.pbft.replica.core.Input;
 import io.pbft.replica.core.replicated.EventLog;
 import java.util.ArrayDeque;
 import java.util.List;
@@ -139,6 +140,10 @@ final class PrefixIndex<S extends Comparable<S>> {
             // All entries share this boxed value.
             Long batchSeq = batch.get(0).place().seq();
             batch.forEach(event -> recordKey(event.key(), batchSeq, affected));
+            if (batch.stream().anyMatch(event -> Input.Event.isGap(event.client(), event.key()))) {
+                // A gap concerns all prefixes of its service, and is too rare to be worth a search for them.
+                affected.addAll(restartAfter(batchSeq));
+            }
             indexedUpToSeq = batchSeq;
         }
         indexedUpToSeq = seq;

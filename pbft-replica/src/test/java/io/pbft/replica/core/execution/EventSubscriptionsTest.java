@@ -1,9 +1,11 @@
 package io.pbft.replica.core.execution;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.tuple;
 
 import io.pbft.crypto.Bytes;
 import io.pbft.crypto.Signature;
+import io.pbft.protocol.Administrators;
 import io.pbft.protocol.NodeId;
 import io.pbft.protocol.Place;
 import io.pbft.protocol.message.Batch;
@@ -15,6 +17,7 @@ import io.pbft.protocol.message.client.Events;
 import io.pbft.protocol.message.client.Events.Availability;
 import io.pbft.protocol.message.client.FollowRequest;
 import io.pbft.protocol.proof.EventChain;
+import io.pbft.protocol.service.Service;
 import io.pbft.replica.core.CoreHarness;
 import io.pbft.replica.core.Effect;
 import io.pbft.replica.core.Effects;
@@ -24,8 +27,12 @@ import io.pbft.replica.core.Recovered;
 import io.pbft.replica.core.ReplicaHeap;
 import io.pbft.replica.core.admin.Registry;
 import io.pbft.replica.core.state.ReplicaState;
+import java.util.Comparator;
 import java.util.List;
+import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 
 /** Tests a replica's responses to event subscribers. */
 class EventSubscriptionsTest {
@@ -202,6 +209,78 @@ class EventSubscriptionsTest {
         assertThat(answers(1).get(0).availability()).isEqualTo(Availability.GONE);
         assertThat(answers(1).get(0).upTo()).isEqualTo(Place.endOf(16));
         assertThat(keys(answers(1).get(1))).containsExactly("16", "17", "18", "19");
+    }
+
+    private static Input.Event event(String key) {
+        return new Input.Event(Bytes.utf8(key), Bytes.EMPTY);
+    }
+
+    /** Returns the responses to requests that wait while one batch emits the events. */
+    private List<Events> responses(int emitter, List<Input.Event> events, FollowRequest... requests) {
+        ReplicaState state = CoreHarness.newState(world.config(0), Recovered.nothing());
+        EventSubscriptions followers = new EventSubscriptions(state, (Registry) state.registry);
+        Effects out = new Effects();
+        state.eventLog.setRetention(1 << 20, 1);
+        Stream.of(requests).forEach(request -> followers.onSubscribe(CLIENT, request));
+        followers.sendResponses(out);
+        state.eventLog.add(1, 0, emitter, events);
+        state.markExecuted(1);
+        followers.sendResponses(out);
+        return out.drain().stream()
+                .map(effect -> (Events) ((Effect.Send) effect).message())
+                .sorted(Comparator.comparingLong(Events::id))
+                .toList();
+    }
+
+    private static FollowRequest waiting(long id, Bytes prefix, Bytes keyLimit, Place after) {
+        return new FollowRequest(id, 1, prefix, keyLimit, after, Long.MAX_VALUE, false, true);
+    }
+
+    @ParameterizedTest
+    @CsvSource({"bank, 0 1 2", "shop, 0 3", "'', 0 4 5"})
+    void gapEndsExactlyTheRequestsThatCanMatchItsService(String name, String ended) {
+        Bytes bank = Service.prefix("bank");
+        List<Events> responses = responses(
+                Administrators.FIRST_ID,
+                List.of(Input.Event.gap(name.isEmpty() ? Bytes.EMPTY : Service.prefix(name))),
+                waiting(0, Bytes.EMPTY, Bytes.EMPTY, Place.START),
+                waiting(1, bank, Bytes.EMPTY, Place.START),
+                waiting(2, bank.concat(Bytes.utf8("accounts#")), Bytes.EMPTY, Place.START),
+                waiting(3, Service.prefix("shop"), Bytes.EMPTY, Place.START),
+                waiting(4, Bytes.EMPTY, Bytes.fromHex("ff"), Place.START),
+                waiting(5, Bytes.utf8("bank"), Bytes.EMPTY, Place.START),
+                waiting(6, Bytes.fromHex("ffff"), Bytes.EMPTY, Place.START));
+
+        assertThat(responses).extracting(response -> "" + response.id()).containsExactly(ended.split(" "));
+        assertThat(responses)
+                .allMatch(response -> response.availability() == Availability.GONE
+                        && response.upTo().equals(new Place(1, 0)));
+    }
+
+    @Test
+    void gapWithholdsNeitherTheEventsBeforeItNorThoseAfterIt() {
+        List<Events> responses = responses(
+                Administrators.FIRST_ID,
+                List.of(event("old"), Input.Event.gap(Bytes.EMPTY), event("new")),
+                after(0, Place.START, "", Long.MAX_VALUE),
+                after(1, new Place(1, 0), "", Long.MAX_VALUE),
+                after(2, new Place(1, 1), "", Long.MAX_VALUE));
+
+        assertThat(responses)
+                .extracting(Events::availability, Events::upTo)
+                .containsExactly(
+                        tuple(Availability.KEPT, new Place(1, 0)),
+                        tuple(Availability.GONE, new Place(1, 1)),
+                        tuple(Availability.KEPT, Place.endOf(1)));
+        assertThat(keys(responses.get(0))).containsExactly("old");
+        assertThat(keys(responses.get(2))).containsExactly("new");
+    }
+
+    @Test
+    void clientCannotEmitAGap() {
+        assertThat(responses(0, List.of(Input.Event.gap(Bytes.EMPTY)), after(0, Place.START, "", Long.MAX_VALUE)))
+                .extracting(Events::availability)
+                .containsExactly(Availability.KEPT);
     }
 
     @Test
