@@ -1,13 +1,15 @@
 #!/usr/bin/env python3
 """Verifies pbft receipts. An independent implementation of docs/reference/receipts.md that needs only Python 3.
 
-    verify_receipt.py [--service NAME] [--request TEXT | --request-file FILE] [--max-age AGE] cluster.json FILE...
+    verify_receipt.py [--service NAME] [--request TEXT | --request-file FILE] [--max-age AGE] [--outcome NAME]
+                      cluster.json FILE...
 
 FILE is a receipt, or an answer of the HTTP gateway that contains one. Prints one line per file: its verified contents
 as JSON, or the reason why it is invalid. Exits with 0 if all are valid, 1 if any is invalid, and 2 on a usage error.
 
 A signature does not show that a receipt answers your question, so the options state that question. The request must match
 byte for byte, and is required for an answer of the gateway. AGE is a number with the unit s, m, h or d, such as 5m.
+With a request, the operation must have been executed, unless --outcome names a different outcome, such as failed.
 
 A receipt from a later era than cluster.json needs the transition proofs in FILE.eras or in the answer. A transition is
 accepted if a quorum of the earlier era signed it. Unlike `pbft verify`, this script does not check the approvals of
@@ -444,6 +446,9 @@ def check_question(contents, question):
     if question.service is not None or question.request is not None:
         require(service == (question.service or ""), "it is for a different service: " + proven)
     require(question.request in (None, request), "it is for a different request: " + proven)
+    expected = question.outcome or (None if question.request is None else "EXECUTED")
+    result = json.dumps(bytes.fromhex(contents["result"]).decode(errors="backslashreplace"))
+    require(expected in (None, contents["outcome"]), "its outcome is %s, not %s: %s" % (contents["outcome"], expected, result))
     age = time.time() - contents["timeMillis"] / 1000
     if question.max_age is not None:
         require(abs(age) <= question.max_age, "its age of %d s is not within --max-age: %s" % (age, proven))
@@ -481,6 +486,7 @@ def main():
     request.add_argument("--request", metavar="TEXT", type=os.fsencode)
     request.add_argument("--request-file", metavar="FILE", dest="request", type=lambda name: Path(name).read_bytes())
     parser.add_argument("--max-age", metavar="AGE", type=seconds)
+    parser.add_argument("--outcome", metavar="NAME", type=str.upper, choices=OUTCOMES.values())
     arguments = parser.parse_intermixed_args()
     config = json.loads(Path(arguments.config).read_bytes())
     exit_code = 0

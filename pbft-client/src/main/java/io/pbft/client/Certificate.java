@@ -11,8 +11,10 @@ import io.pbft.protocol.ClusterConfig;
 import io.pbft.protocol.Era;
 import io.pbft.protocol.Outcome;
 import io.pbft.protocol.ReadLeaf;
+import io.pbft.protocol.proof.EraKeys;
 import java.time.Instant;
 import java.util.List;
+import org.jetbrains.annotations.ApiStatus;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -54,6 +56,12 @@ public final class Certificate {
     /** Encodes the certificate in its portable format. */
     public Bytes encode() {
         return ProofFormat.CERTIFICATE.encode(content);
+    }
+
+    /** Internal. Returns the fields in the layout of a receipt, which is never a valid one. */
+    @ApiStatus.Internal
+    public Receipt content() {
+        return content;
     }
 
     public Digest clusterId() {
@@ -106,8 +114,15 @@ public final class Certificate {
      * {@code clockSkewMillis} ahead is invalid, because such a certificate would pass every check of its age.
      */
     public Verdict verify(ClusterConfig config, SignatureScheme scheme, long nowMillis) {
-        if (clusterId().equals(config.clusterId()) && era() != config.era().number()) {
-            return Verdict.invalid("its signers are unknown" + ProofFormat.CERTIFICATE.eraMismatchHint(config, era()));
+        return verify(EraKeys.of(config), scheme, nowMillis, config.parameters().clockSkewMillis());
+    }
+
+    /** Internal. Verifies this certificate for a verifier that knows only the replicas' keys. */
+    @ApiStatus.Internal
+    @SuppressWarnings("exports")
+    public Verdict verify(EraKeys keys, SignatureScheme scheme, long nowMillis, int skewMillis) {
+        if (clusterId().equals(keys.clusterId()) && era() != keys.number()) {
+            return Verdict.invalid("its signers are unknown" + ProofFormat.CERTIFICATE.eraMismatchHint(keys, era()));
         }
         if (signatories().stream().anyMatch(signatory -> Era.of(signatory.view()) != era())) {
             return Verdict.invalid("it has a signature from a view outside its era " + era());
@@ -115,8 +130,8 @@ public final class Certificate {
         if (outcome() != Outcome.EXECUTED && outcome() != Outcome.FAILED) {
             return Verdict.invalid("a read cannot have the outcome " + outcome());
         }
-        Verdict signed = ProofFormat.CERTIFICATE.verify(content, config, scheme);
-        if (signed.valid() && timeMillis() > nowMillis + config.parameters().clockSkewMillis()) {
+        Verdict signed = ProofFormat.CERTIFICATE.verify(content, keys, scheme);
+        if (signed.valid() && timeMillis() > nowMillis + skewMillis) {
             return Verdict.invalid("its time " + Instant.ofEpochMilli(timeMillis())
                     + " is in the future. Check this machine's clock, which shows " + Instant.ofEpochMilli(nowMillis));
         }

@@ -7,10 +7,10 @@ import io.pbft.client.Receipt.Verdict;
 import io.pbft.crypto.Bytes;
 import io.pbft.crypto.Digest;
 import io.pbft.crypto.MerkleTree;
+import io.pbft.crypto.PublicKey;
 import io.pbft.crypto.Signature;
 import io.pbft.crypto.SignatureScheme;
 import io.pbft.protocol.Administrators;
-import io.pbft.protocol.ClusterConfig;
 import io.pbft.protocol.Era;
 import io.pbft.protocol.Limits;
 import io.pbft.protocol.Outcome;
@@ -18,13 +18,13 @@ import io.pbft.protocol.ReplyLeaf;
 import io.pbft.protocol.ReplyRoot;
 import io.pbft.protocol.codec.Codec;
 import io.pbft.protocol.codec.SigningPayload;
+import io.pbft.protocol.proof.EraKeys;
 import java.nio.BufferUnderflowException;
 import java.nio.ByteBuffer;
 import java.nio.charset.StandardCharsets;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
-import java.util.Optional;
 
 /**
  * Encodes, decodes and verifies the two kinds of portable proof. They have the same fields, so a {@link Receipt} holds
@@ -91,10 +91,10 @@ enum ProofFormat {
     }
 
     /** Checks the cluster, the digests, the paths and the signatures. */
-    Verdict verify(Receipt proof, ClusterConfig config, SignatureScheme scheme) {
-        if (!proof.clusterId().equals(config.clusterId())) {
+    Verdict verify(Receipt proof, EraKeys keys, SignatureScheme scheme) {
+        if (!proof.clusterId().equals(keys.clusterId())) {
             return Verdict.invalid("it belongs to cluster " + proof.clusterId().toHex() + ", not to "
-                    + config.clusterId().toHex());
+                    + keys.clusterId().toHex());
         }
         if (!Digest.of(proof.operation()).equals(proof.leaf().operation())) {
             return Verdict.invalid("the operation's bytes do not have the digest in the leaf");
@@ -103,7 +103,7 @@ enum ProofFormat {
             return Verdict.invalid("the result's bytes do not have the digest in the leaf");
         }
         Digest leafHash = MerkleTree.leafHash(Codec.encodeLeaf(proof.leaf()));
-        boolean[] signed = new boolean[config.era().members().idLimit()];
+        boolean[] signed = new boolean[Limits.REPLICAS_MAX];
         int signatures = 0;
         for (Tree tree : proof.trees()) {
             var root = MerkleTree.rootOf(leafHash, tree.index(), tree.leaves(), tree.path());
@@ -113,39 +113,40 @@ enum ProofFormat {
             }
             for (Signatory signatory : tree.signatories()) {
                 int replica = signatory.replica();
-                Optional<ClusterConfig.ReplicaInfo> signer = config.replica(replica);
-                if (signer.isEmpty()) {
-                    return Verdict.invalid("the cluster has no replica " + replica
-                            + eraMismatchHint(config, Era.of(signatory.view())));
+                PublicKey signer = keys.keys().get(replica);
+                if (signer == null) {
+                    return Verdict.invalid(
+                            "the cluster has no replica " + replica + eraMismatchHint(keys, Era.of(signatory.view())));
                 }
                 if (signed[replica]) {
                     return Verdict.invalid("replica " + replica + " is listed twice");
                 }
                 ReplyRoot statement =
                         new ReplyRoot(signatory.view(), root.get(), tree.leaves(), replica, this == CERTIFICATE);
-                byte[] payload = SigningPayload.of(config.clusterId(), statement);
-                if (!scheme.verify(signer.get().publicKey(), payload, signatory.signature())) {
+                byte[] payload = SigningPayload.of(keys.clusterId(), statement);
+                if (!scheme.verify(signer, payload, signatory.signature())) {
                     return Verdict.invalid("the signature of replica " + replica + " is not valid"
-                            + eraMismatchHint(config, Era.of(signatory.view())));
+                            + eraMismatchHint(keys, Era.of(signatory.view())));
                 }
                 signed[replica] = true;
                 signatures++;
             }
         }
         int needed =
-                this == CERTIFICATE ? config.quorum().quorum() : config.quorum().weak();
+                this == CERTIFICATE ? keys.quorum().quorum() : keys.quorum().weak();
         return signatures < needed
                 ? Verdict.invalid("it has " + signatures + " signatures; " + needed + " are needed"
-                        + eraMismatchHint(config, proof.era()))
+                        + eraMismatchHint(keys, proof.era()))
                 : new Verdict(true, "");
     }
 
     /** Returns a hint if the eras differ, because members and keys can change at an era boundary. */
-    String eraMismatchHint(ClusterConfig config, long era) {
-        return era == config.era().number()
+    String eraMismatchHint(EraKeys keys, long era) {
+        return era == keys.number()
                 ? ""
                 : "; the " + noun + " is from era " + era + ", but the configuration is from era "
-                        + config.era().number() + ". Verify it with the cluster.json of its era";
+                        + keys.number() + ". Verify it with the cluster.json of its era"
+                        + (era > keys.number() ? ", or with the transition proofs that lead there" : "");
     }
 
     /** Parses the portable format. Every length is validated before memory is allocated for it. */

@@ -11,8 +11,10 @@ import io.pbft.protocol.Era;
 import io.pbft.protocol.ReplyLeaf;
 import io.pbft.protocol.ReplyRoot;
 import io.pbft.protocol.message.Signed;
+import io.pbft.protocol.proof.EraKeys;
 import java.util.ArrayList;
 import java.util.List;
+import org.jetbrains.annotations.ApiStatus;
 
 /**
  * A portable proof of an operation's outcome. It contains the operation, its result, the Merkle leaf that records them,
@@ -129,6 +131,13 @@ public record Receipt(Digest clusterId, ReplyLeaf leaf, Bytes operation, Bytes r
 
     /** Verifies this receipt with the given signature scheme instead of the default Ed25519 implementation. */
     public Verdict verify(ClusterConfig config, SignatureScheme scheme) {
-        return ProofFormat.RECEIPT.verify(this, config, scheme);
+        return verify(EraKeys.of(config), scheme);
+    }
+
+    /** Internal. Verifies this receipt for a verifier that knows only the replicas' keys. */
+    @ApiStatus.Internal
+    @SuppressWarnings("exports")
+    public Verdict verify(EraKeys keys, SignatureScheme scheme) {
+        return ProofFormat.RECEIPT.verify(this, keys, scheme);
     }
 }

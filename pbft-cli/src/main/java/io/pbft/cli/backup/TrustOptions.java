@@ -15,6 +15,13 @@ final class TrustOptions {
     private Optional<Path> configFile = Optional.empty();
 
     @Option(
+            names = "--trust",
+            paramLabel = "FILE",
+            description = "Keep the newest proven era in FILE, which the first run creates from --config. Reject"
+                    + " certificates of earlier eras, and with --max-age also their receipts.")
+    private Optional<Path> trustFile = Optional.empty();
+
+    @Option(
             names = "--trust-backup-keys",
             description = "As a last resort, use the keys that a backup lists itself. This detects corruption, but"
                     + " the machine that wrote the backup could have forged all of its data.")
@@ -33,12 +40,18 @@ final class TrustOptions {
         return configFile.map(KnownEras::read);
     }
 
-    /** Returns the trusted cluster for any other file. */
-    KnownEras required() {
+    Optional<TrustFile> file() {
+        return trustFile.map(TrustFile::new);
+    }
+
+    /** Returns the trusted cluster for any other file. It is empty only if there is a trust file. */
+    Optional<KnownEras> configured() {
         if (trustsBackupKeys) {
             throw CliException.usage("--trust-backup-keys applies only to a backup. Pass only --config");
         }
-        return KnownEras.read(
-                configFile.orElseThrow(() -> CliException.usage("Missing required option: '--config=cluster.json'")));
+        if (configFile.isEmpty() && trustFile.isEmpty()) {
+            throw CliException.usage("Missing required option: '--config=cluster.json'");
+        }
+        return configFile.map(KnownEras::read);
     }
 }

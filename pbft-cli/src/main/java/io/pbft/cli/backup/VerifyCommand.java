@@ -1,11 +1,10 @@
 package io.pbft.cli.backup;
 
 import com.fasterxml.jackson.databind.node.ObjectNode;
-import io.pbft.audit.history.OperationText;
 import io.pbft.cli.cluster.HeadFile;
 import io.pbft.cli.cluster.ReceiptProofFile;
 import io.pbft.cli.support.InputFile;
-import io.pbft.client.Receipt;
+import io.pbft.client.Certificate;
 import io.pbft.crypto.Bytes;
 import io.pbft.crypto.Ed25519;
 import io.pbft.crypto.io.WholeFiles;
@@ -28,8 +27,7 @@ import java.io.IOException;
 import java.io.PrintWriter;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.time.Instant;
-import java.util.ArrayList;
+import java.time.InstantSource;
 import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.Callable;
@@ -40,14 +38,14 @@ import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
 import picocli.CommandLine.Spec;
 
-/** {@code pbft verify}: checks a receipt, a ledger proof, evidence or a backup using only local files. */
+/** {@code pbft verify}: checks a receipt, a certificate, a ledger proof, evidence or a backup using only local files. */
 @Command(
         name = "verify",
         description = {
-            "Verify a receipt, a ledger proof, a backup, or evidence of misbehavior, offline.",
-            "Only cluster.json is required. Commands such as put and get write receipts with"
-                    + " --receipt. Replicas store evidence in replica-I/evidence/. Exits with 1 if the file is"
-                    + " invalid."
+            "Verify a receipt, a certificate, a ledger proof, a backup, or evidence, offline.",
+            "Only cluster.json or a trust file is required. Commands such as put and get write receipts with"
+                    + " --receipt. Replicas store evidence of misbehavior in replica-I/evidence/. Exits with 1 if the"
+                    + " file is invalid, or if the request that you pass did not succeed."
         },
         footer = {
             "Examples:",
@@ -55,7 +53,9 @@ import picocli.CommandLine.Spec;
             "  pbft verify --config my-cluster/cluster.json monday.backup",
             "  pbft verify --config genesis.json --head mine.head greeting.proof",
             "  pbft verify --config genesis.json --service bank --max-age 5m \\",
-            "      --request-file transfer.json transfer.receipt"
+            "      --request-file transfer.json transfer.receipt",
+            "  pbft verify --config genesis.json --trust trust.json --service bank \\",
+            "      --max-age 1m --client-id 3 --request-file query.json answer.json"
         })
 public final class VerifyCommand implements Callable<Integer> {
     /** Two frames of the maximum size, plus a margin. */
@@ -87,8 +87,19 @@ public final class VerifyCommand implements Callable<Integer> {
     @Parameters(
             index = "0",
             paramLabel = "FILE",
-            description = "A receipt, a proof, evidence or a backup; - for standard input.")
+            description = "A receipt, a certificate, a gateway's answer or page of transitions, a proof, evidence or a"
+                    + " backup; - for standard input.")
     private Path file;
+
+    private final InstantSource clock;
+
+    public VerifyCommand() {
+        this(InstantSource.system());
+    }
+
+    VerifyCommand(InstantSource clock) {
+        this.clock = clock;
+    }
 
     @Override
     public Integer call() {
@@ -111,93 +122,37 @@ public final class VerifyCommand implements Callable<Integer> {
     private VerificationResult verify(InputFile input) {
         PrintWriter err = spec.commandLine().getErr();
         try (BufferedInputStream in = input.open()) {
-            boolean isProof = InputFile.peek(in, ProofFile.MAGIC.size()).equals(ProofFile.MAGIC);
+            Bytes start = InputFile.peek(in, MAGIC_BYTES_MAX);
+            boolean isProof = start.startsWith(ProofFile.MAGIC);
+            boolean isAnswer = SavedAnswer.isAnswer(start);
             if (headFile.isPresent() && !isProof) {
                 throw CliException.usage("--head applies only to a ledger proof, and " + input + " is not one");
             }
-            if (question.isPresent()
-                    && !InputFile.peek(in, RECEIPT_MAGIC.size()).equals(RECEIPT_MAGIC)) {
-                throw CliException.usage("--service, --request, --request-file and --max-age apply only to a receipt,"
-                        + " and " + input + " is not one");
+            if ((question.isPresent() || trust.file().isPresent())
+                    && !(isAnswer || start.startsWith(RECEIPT_MAGIC) || Certificate.isCertificate(start))) {
+                throw CliException.usage("--service, --request, --request-file, --max-age, --client-id, --outcome and"
+                        + " --trust apply only to a receipt, a certificate or a gateway's answer, and " + input
+                        + " is not one");
             }
             if (BackupCheck.isBackup(input, in)) {
                 return BackupCheck.verify(in, trust.forBackup(), err);
             }
-            KnownEras eras = trust.required();
+            Optional<KnownEras> known = trust.configured();
             if (isProof) {
-                return ProofCheck.verify(eras.trustedConfig(), in, headFile.map(HeadFile::read));
+                return ProofCheck.verify(known.orElseThrow().trustedConfig(), in, headFile.map(HeadFile::read));
             }
-            boolean isEvidence = Equivocation.hasMagic(InputFile.peek(in, MAGIC_BYTES_MAX));
-            Bytes content =
-                    Bytes.wrap(WholeFiles.read(in, isEvidence ? EVIDENCE_BYTES_MAX : ProofFile.CONTENT_BYTES_MAX));
-            return isEvidence
-                    ? ReceiptProofFile.read(input, err, history -> verifyEvidence(eras, content, history))
-                    : verifyReceipt(
-                            ReceiptProofFile.read(input, err, history -> signingConfig(eras, content, history)),
-                            content);
+            if (Equivocation.hasMagic(start)) {
+                Bytes content = Bytes.wrap(WholeFiles.read(in, EVIDENCE_BYTES_MAX));
+                return ReceiptProofFile.read(
+                        input, err, history -> verifyEvidence(known.orElseThrow(), content, history));
+            }
+            AnswerCheck check = new AnswerCheck(known, trust.file(), question, clock.instant());
+            return isAnswer
+                    ? check.verifyAnswer(Bytes.wrap(WholeFiles.read(in, SavedAnswer.BYTES_MAX)))
+                    : check.verifyFile(input, Bytes.wrap(WholeFiles.read(in, ProofFile.CONTENT_BYTES_MAX)), err);
         } catch (IOException e) {
             throw input.readError(e);
         }
-    }
-
-    /** Selects the configuration of the receipt's era, or else a known one in which the signers have the same keys. */
-    private static ClusterConfig signingConfig(
-            KnownEras known, Bytes content, Iterable<EraProofChain.ProofResponse> history) {
-        try {
-            Receipt receipt = Receipt.decode(content);
-            KnownEras eligible = known.eligibleForSeq(receipt.leaf().seq());
-            return eligible.findConfig(receipt.era(), history)
-                    .or(() -> eligible.configs().stream()
-                            .filter(cluster -> receipt.verify(cluster).valid())
-                            .findFirst())
-                    .orElse(known.trustedConfig());
-        } catch (Receipt.MalformedReceipt e) {
-            // The verdict reports the cause.
-            return known.trustedConfig();
-        }
-    }
-
-    private VerificationResult verifyReceipt(ClusterConfig cluster, Bytes content) {
-        ObjectNode document = Json.object();
-        document.put("kind", "receipt");
-        Receipt.Verdict verdict = Receipt.verify(cluster, new Ed25519(), content);
-        document.put("valid", verdict.valid());
-        if (!verdict.valid()) {
-            document.put("reason", verdict.reason());
-            return new VerificationResult(
-                    false, List.of("The receipt is invalid: " + verdict.reason() + "."), document);
-        }
-        Receipt receipt = Receipt.decode(content);
-        List<Integer> signed = new ArrayList<>();
-        receipt.trees().forEach(tree -> tree.signatories().forEach(by -> signed.add(by.replica())));
-        int client = receipt.leaf().client();
-        String operation = OperationText.operation(client, receipt.operation());
-        String result =
-                OperationText.result(client, receipt.operation(), receipt.leaf().outcome(), receipt.result());
-        Optional<String> mismatch = question.mismatch(receipt);
-        mismatch.ifPresent(reason -> document.put("valid", false).put("reason", reason));
-        document.put("client", client);
-        document.put("seq", receipt.leaf().seq());
-        document.put("timeMillis", receipt.leaf().timeMillis());
-        document.put("operation", operation);
-        document.put("operationHex", receipt.operation().toHex());
-        document.put("outcome", receipt.leaf().outcome().name());
-        document.put("result", result);
-        document.put("resultHex", receipt.result().toHex());
-        signed.forEach(document.putArray("replicas")::add);
-        return new VerificationResult(
-                mismatch.isEmpty(),
-                List.of(
-                        mismatch.map(reason -> "The receipt does not answer your question: " + reason + ".")
-                                .orElse("The receipt is valid."),
-                        "Client " + client + " requested: " + operation,
-                        "It was ordered at sequence number " + receipt.leaf().seq() + ", at the agreed time "
-                                + Instant.ofEpochMilli(receipt.leaf().timeMillis()) + ", and the result was: " + result,
-                        "Replicas " + signed + " signed the result. Signatures from "
-                                + cluster.quorum().weak() + " of "
-                                + cluster.quorum().replicas() + " replicas suffice, because at most "
-                                + cluster.quorum().faulty() + " may be faulty."),
-                document);
     }
 
     private VerificationResult verifyEvidence(

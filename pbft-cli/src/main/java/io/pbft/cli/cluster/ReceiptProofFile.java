@@ -44,7 +44,8 @@ public final class ReceiptProofFile {
             return;
         }
         ClientKey key = new ClientKey(client.clientId(), client.privateKey());
-        String warning = "pbft: note: the receipt may verify only with the cluster.json of era " + receiptEra + ": ";
+        String warning =
+                "pbft: note: " + receipt + " may verify only with the cluster.json of era " + receiptEra + ": ";
         // A faulty replica can alter any proof that is not verified here.
         ClusterConfig trusted = KnownEras.loadBeside(configFile, client.cluster())
                 .findConfig(fromEra, List.of())
@@ -55,14 +56,14 @@ public final class ReceiptProofFile {
                 err.println(warning + "no replica supplied the changes since era " + fromEra);
                 return;
             }
-            err.println("pbft: keep " + pathFor(receipt) + " with the receipt, to verify it with a cluster.json of era "
-                    + fromEra);
+            err.println("pbft: keep " + pathFor(receipt) + " with " + receipt
+                    + ", to verify it with a cluster.json of era " + fromEra);
             if (trusted.era().number() > fromEra) {
                 err.println("pbft: note: cannot check the changes before era "
                         + trusted.era().number()
                         + ", because there is no " + KnownEras.fileName(fromEra) + " next to " + configFile
                         + ". Run 'pbft verify' with the cluster.json of era " + fromEra
-                        + " before you rely on the receipt");
+                        + " before you rely on " + receipt);
             }
         } catch (IOException e) {
             err.println(warning + "cannot write " + pathFor(receipt) + ": " + Phrases.describeFileError(e));
@@ -77,14 +78,18 @@ public final class ReceiptProofFile {
         }
         Path file = pathFor(receipt.path());
         try (BufferedInputStream in = new BufferedInputStream(Files.newInputStream(file))) {
-            return reader.apply(
-                    EraProofChain.isResponse(InputFile.peek(in, 1))
-                            ? List.of(EraProofChain.decodeResponse(Bytes.wrap(in.readNBytes(Limits.FRAME_BYTES_MAX))))
-                            : EraHistory.singleUseIterable(() -> readPage(in)));
+            return reader.apply(decode(in));
         } catch (IOException | UncheckedIOException | MalformedMessage e) {
             err.println("pbft: note: ignoring " + file + ", which is unreadable or corrupt: " + e.getMessage());
             return reader.apply(List.of());
         }
+    }
+
+    /** Decodes the content of such a file lazily. A corrupt page ends the iteration with an {@link UncheckedIOException}. */
+    public static Iterable<EraProofChain.ProofResponse> decode(BufferedInputStream in) throws IOException {
+        return EraProofChain.isResponse(InputFile.peek(in, 1))
+                ? List.of(EraProofChain.decodeResponse(Bytes.wrap(in.readNBytes(Limits.FRAME_BYTES_MAX))))
+                : EraHistory.singleUseIterable(() -> readPage(in));
     }
 
     private static Optional<EraProofChain.ProofResponse> readPage(InputStream in) {

@@ -115,7 +115,7 @@ class TypedGatewayTest {
     void receiptProvesTheCode(@TempDir Path dir) throws Exception {
         String answer =
                 post("operations/Remove?receipt=true", "{\"title\":\"none\"}").substring(4);
-        String verify = "python3 -B ../examples/verify_receipt.py --service agenda"
+        String verify = "python3 -B ../examples/verify_receipt.py --outcome failed --service agenda"
                 + " --request '{\"type\":\"Remove\",\"title\":\"none\"}' " + cluster.shop.resolve("cluster.json") + " ";
         assertThat(shell(verify + Files.writeString(dir.resolve("a.json"), answer))
                         .exit())

@@ -125,6 +125,10 @@ public final class ExampleLedger {
         return signer;
     }
 
+    static synchronized Signer signerOf(PublicKey key) {
+        return SIGNERS.get(key);
+    }
+
     static PublicKey key(String name) {
         return signer(name).publicKey();
     }
@@ -170,8 +174,12 @@ public final class ExampleLedger {
 
     /** Certifies a checkpoint that names a boundary at which the era will end. */
     ExampleLedger announceBoundary(long checkpointSeq, long boundarySeq) {
-        certify(checkpointSeq, Optional.of(new Checkpoint.Boundary(boundarySeq, Digest.ZERO)));
+        announceBoundary(checkpointSeq, boundarySeq, Digest.ZERO);
         return this;
+    }
+
+    void announceBoundary(long checkpointSeq, long boundarySeq, Digest plan) {
+        certify(checkpointSeq, Optional.of(new Checkpoint.Boundary(boundarySeq, plan)));
     }
 
     private void certify(long checkpointSeq, Optional<Checkpoint.Boundary> boundary) {

@@ -1,6 +1,7 @@
 package io.pbft.gateway;
 
 import com.fasterxml.jackson.databind.node.ObjectNode;
+import io.pbft.client.Certificate;
 import io.pbft.client.OperationFailedException;
 import io.pbft.client.OutcomeUnknownException;
 import io.pbft.client.PbftClient;
@@ -23,7 +24,7 @@ import java.util.concurrent.CompletableFuture;
  * The outcome of an operation or query, as {@code pbft call} and the gateway report it.
  *
  * @param error the explanation, unless the operation was executed
- * @param reply the result and its position, if the operation was executed or its failure has a receipt
+ * @param reply the result and its position, if the operation was executed or its failure has a receipt or certificate
  */
 public record Answer(Kind kind, String error, Optional<Reply> reply) {
     public enum Kind {
@@ -55,8 +56,8 @@ public record Answer(Kind kind, String error, Optional<Reply> reply) {
         return outcomeOf(ordered ? client.submit(operation) : client.read(operation, ReadMode.FAST));
     }
 
-    /** Requires the client's own future, because a dependent stage would wrap the exception. */
-    private static CompletableFuture<Answer> outcomeOf(CompletableFuture<Reply> call) {
+    /** Converts a call. Requires the client's own future, because a dependent stage would wrap the exception. */
+    public static CompletableFuture<Answer> outcomeOf(CompletableFuture<Reply> call) {
         return call.handle(
                 (reply, failure) -> failure == null ? new Answer(Kind.EXECUTED, "", Optional.of(reply)) : of(failure));
     }
@@ -78,7 +79,7 @@ public record Answer(Kind kind, String error, Optional<Reply> reply) {
     }
 
     /** Converts the receipt of an executed or failed operation. */
-    static Answer of(Receipt receipt) {
+    public static Answer of(Receipt receipt) {
         Optional<Reply> reply = Optional.of(
                 new Reply(receipt.result(), receipt.leaf().seq(), receipt.leaf().timeMillis(), Optional.of(receipt)));
         return receipt.leaf().outcome() == Outcome.EXECUTED
@@ -86,11 +87,23 @@ public record Answer(Kind kind, String error, Optional<Reply> reply) {
                 : new Answer(Kind.FAILED, receipt.result().toUtf8(), reply);
     }
 
+    /** Converts the certificate of an executed or failed query. */
+    public static Answer of(Certificate certificate) {
+        Optional<Reply> reply = Optional.of(new Reply(
+                certificate.result(), 0, certificate.timeMillis(), Optional.empty(), Optional.of(certificate)));
+        return certificate.outcome() == Outcome.EXECUTED
+                ? new Answer(Kind.EXECUTED, "", reply)
+                : new Answer(Kind.FAILED, certificate.result().toUtf8(), reply);
+    }
+
     /** Converts an exception of the client. */
     static Answer of(Throwable failure) {
         String message = String.valueOf(failure.getMessage());
         if (failure instanceof OperationFailedException failed) {
-            Answer answer = failed.receipt().map(Answer::of).orElseGet(() -> new Answer(Kind.FAILED, message));
+            Answer answer = failed.receipt()
+                    .map(Answer::of)
+                    .or(() -> failed.certificate().map(Answer::of))
+                    .orElseGet(() -> new Answer(Kind.FAILED, message));
             // No service has seen these operations, so the caller may repeat them with the same key.
             return failed.code()
                             .filter(Set.of(ServiceCondition.SUSPENDED_CODE, LogBinding.WRONG_LOG_CODE)::contains)
@@ -118,6 +131,10 @@ public record Answer(Kind kind, String error, Optional<Reply> reply) {
         return reply.flatMap(Reply::receipt);
     }
 
+    public Optional<Certificate> certificate() {
+        return reply.flatMap(Reply::certificate);
+    }
+
     public ObjectNode toJson(Payloads.Style style) {
         ObjectNode document = Json.object().put("outcome", kind.outcome);
         if (kind == Kind.EXECUTED) {
@@ -126,7 +143,8 @@ public record Answer(Kind kind, String error, Optional<Reply> reply) {
             document.put("error", error);
             code().ifPresent(code -> document.put("code", code));
         }
-        reply.ifPresent(known -> document.put("seq", known.seq()).put("timeMillis", known.timeMillis()));
+        reply.filter(known -> known.certificate().isEmpty()).ifPresent(known -> document.put("seq", known.seq()));
+        reply.ifPresent(known -> document.put("timeMillis", known.timeMillis()));
         return document;
     }
 }

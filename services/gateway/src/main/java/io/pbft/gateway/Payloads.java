@@ -4,6 +4,7 @@ import com.fasterxml.jackson.core.JsonFactory;
 import com.fasterxml.jackson.core.JsonLocation;
 import com.fasterxml.jackson.core.JsonParser;
 import com.fasterxml.jackson.core.JsonProcessingException;
+import com.fasterxml.jackson.core.JsonToken;
 import com.fasterxml.jackson.core.StreamReadConstraints;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import com.fasterxml.jackson.databind.node.TextNode;
@@ -14,8 +15,11 @@ import io.pbft.protocol.service.Service;
 import io.pbft.support.text.Json;
 import java.io.IOException;
 import java.io.UncheckedIOException;
+import java.util.LinkedHashMap;
 import java.util.Locale;
+import java.util.Map;
 import java.util.Optional;
+import java.util.StringJoiner;
 import java.util.regex.Pattern;
 import java.util.stream.Collectors;
 
@@ -68,11 +72,15 @@ public final class Payloads {
      * @throws IllegalArgumentException unless the input is exactly one JSON value in UTF-8
      */
     public static Bytes requireJson(Bytes input) {
+        return requireJson(input, "the operation");
+    }
+
+    private static Bytes requireJson(Bytes input, String subject) {
         Bytes json = input.startsWith(BYTE_ORDER_MARK) ? input.slice(BYTE_ORDER_MARK.size(), input.size()) : input;
         Optional<String> problem =
                 Json.tryDecodeUtf8(json).map(Payloads::syntaxError).orElse(Optional.of("it is not encoded in UTF-8"));
         if (problem.isPresent()) {
-            throw new IllegalArgumentException("the operation is not valid JSON: " + problem.get());
+            throw new IllegalArgumentException(subject + " is not valid JSON: " + problem.get());
         }
         return json;
     }
@@ -125,6 +133,33 @@ public final class Payloads {
         } catch (IOException e) {
             throw new UncheckedIOException(e);
         }
+    }
+
+    /**
+     * Returns the fields of a JSON object, in a form in which values are equal if they differ only in white space and escapes.
+     *
+     * @throws IllegalArgumentException unless the input is one JSON value whose own fields have different names
+     */
+    public static Map<String, String> fields(Bytes input) {
+        Map<String, String> fields = new LinkedHashMap<>();
+        try (JsonParser parser =
+                PARSERS.createParser(requireJson(input, "the file").toUtf8())) {
+            parser.nextToken();
+            for (String name = parser.nextFieldName(); name != null; name = parser.nextFieldName()) {
+                StringJoiner value = new StringJoiner(" ");
+                do {
+                    JsonToken token = parser.nextToken();
+                    boolean isText = token == JsonToken.VALUE_STRING || token == JsonToken.FIELD_NAME;
+                    value.add(isText ? TextNode.valueOf(parser.getText()).toString() : parser.getText());
+                } while (parser.getParsingContext().getNestingDepth() > 1);
+                if (fields.put(name, value.toString()) != null) {
+                    throw new IllegalArgumentException("it repeats the field " + name);
+                }
+            }
+        } catch (IOException e) {
+            throw new UncheckedIOException(e);
+        }
+        return fields;
     }
 
     /** Stores bytes under {@code name} if they are JSON, else as {@code nameText} or {@code nameHex}. */
