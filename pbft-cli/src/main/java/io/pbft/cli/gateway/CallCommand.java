@@ -6,6 +6,7 @@ import io.pbft.cli.support.InputFile;
 import io.pbft.cli.text.Encoding;
 import io.pbft.client.ClientConfig;
 import io.pbft.client.PbftClient;
+import io.pbft.client.ReadMode;
 import io.pbft.crypto.Bytes;
 import io.pbft.gateway.Answer;
 import io.pbft.gateway.Payloads;
@@ -67,8 +68,20 @@ public final class CallCommand implements Callable<Integer> {
                     + " A file is sent byte for byte.")
     private Optional<Encoding> encoding = Optional.empty();
 
+    @Option(
+            names = "--certificate",
+            paramLabel = "FILE",
+            description = ClientOptions.CERTIFICATE_HELP + " Requires --query.")
+    void requestCertificate(Path certificateFile) {
+        options.requestCertificate(certificateFile);
+    }
+
     @Override
     public Integer call() {
+        boolean certified = options.certificateFile().isPresent();
+        if (certified && !query) {
+            throw CliException.usage("--certificate requires --query. To prove an operation, use --receipt");
+        }
         Bytes operation = operation();
         ClientConfig config = options.configForOneCall();
         Answer answer;
@@ -76,8 +89,10 @@ public final class CallCommand implements Callable<Integer> {
             boolean ordered = !query || options.receiptFile().isPresent();
             Optional<Answer> refusal =
                     query && ordered ? Answer.refuseCommand(client, operation).join() : Optional.empty();
-            answer = refusal.orElseGet(
-                    () -> Answer.send(client, operation, ordered).join());
+            answer = refusal.orElseGet(() -> (certified
+                            ? Answer.outcomeOf(client.read(operation, ReadMode.CERTIFIED))
+                            : Answer.send(client, operation, ordered))
+                    .join());
         }
         PrintWriter out = spec.commandLine().getOut();
         PrintWriter err = spec.commandLine().getErr();
@@ -89,7 +104,13 @@ public final class CallCommand implements Callable<Integer> {
             case REJECTED -> Exit.NOT_EXECUTED;
             case TIMED_OUT, LOST -> Exit.UNREACHABLE;
         };
-        boolean isReceiptSaved = answer.receipt().isEmpty() || options.saveReceipt(answer.receipt(), config, err);
+        boolean isReceiptSaved = answer.receipt().isEmpty()
+                ? options.saveCertificate(answer.certificate(), config, err)
+                : options.saveReceipt(answer.receipt(), config, err);
+        if (answer.certificate().isPresent() && isReceiptSaved) {
+            document.put(
+                    "certificateFile", options.certificateFile().orElseThrow().toString());
+        }
         if (answer.receipt().isPresent() && isReceiptSaved) {
             options.receiptFile().ifPresent(saved -> document.put("receiptFile", saved.toString()));
         }

@@ -5,9 +5,11 @@ import io.pbft.cli.cluster.ClientIdentityOptions;
 import io.pbft.cli.cluster.ReceiptProofFile;
 import io.pbft.cli.support.OutputFile;
 import io.pbft.cli.support.StandardOutput;
+import io.pbft.client.Certificate;
 import io.pbft.client.ClientConfig;
 import io.pbft.client.PbftException;
 import io.pbft.client.Receipt;
+import io.pbft.crypto.Bytes;
 import io.pbft.crypto.io.DurableFiles;
 import io.pbft.protocol.ClusterConfig;
 import io.pbft.support.CliException;
@@ -26,6 +28,9 @@ import picocli.CommandLine.Option;
 
 /** Options shared by the key-value commands and {@code pbft call}. */
 public final class ClientOptions {
+    public static final String CERTIFICATE_HELP = "Write a quorum's signed answer to FILE, for pbft verify. Unlike a"
+            + " receipt, it adds nothing to the ledger.";
+
     private static final BigDecimal TIMEOUT_SECONDS_MAX = BigDecimal.valueOf(1_000_000);
 
     /** Keeps the command from waiting on close for an operation that has already timed out. */
@@ -50,12 +55,24 @@ public final class ClientOptions {
     @Option(
             names = "--receipt-from-era",
             paramLabel = "ERA",
-            description = "Make the receipt verifiable with a cluster.json of this era, by saving the changes since"
-                    + " then in FILE.eras (default: the era of the local cluster.json).")
+            description =
+                    "Make the receipt or certificate verifiable with a cluster.json of this era, by saving the changes since"
+                            + " then in FILE.eras (default: the era of the local cluster.json).")
     private Optional<Long> receiptFromEra = Optional.empty();
 
     @Option(names = "--json", description = "Print one JSON document.")
     private boolean json;
+
+    private Optional<Path> certificateFile = Optional.empty();
+
+    /** Receives {@code --certificate}, which only some commands have. */
+    public void requestCertificate(Path file) {
+        certificateFile = Optional.of(file);
+    }
+
+    public Optional<Path> certificateFile() {
+        return certificateFile;
+    }
 
     ClientIdentityOptions identity() {
         return identity;
@@ -97,12 +114,17 @@ public final class ClientOptions {
 
     /** Returns the configuration for a single call, after checking that the call's receipt could be saved. */
     public ClientConfig configForOneCall() {
-        receiptFile().ifPresent(file -> {
-            OutputFile.requireReceiptOrEmpty("--receipt", file);
-            requireWritable("--receipt", file);
+        if (receiptFile != null && certificateFile.isPresent()) {
+            throw CliException.usage("expected --receipt or --certificate, found both");
+        }
+        Optional<Path> proofFile = receiptFile().or(() -> certificateFile);
+        proofFile.ifPresent(file -> {
+            String kind = certificateFile.isPresent() ? "certificate" : "receipt";
+            OutputFile.requireProofOrEmpty(kind, certificateFile.isPresent() ? "PBFTCERT" : "PBFTRCPT", file);
+            requireWritable("--" + kind, file);
         });
-        if (receiptFromEra.isPresent() && (receiptFile == null || receiptFromEra.get() < 0)) {
-            throw CliException.usage("--receipt-from-era requires --receipt and an era of 0 or more");
+        if (receiptFromEra.isPresent() && (proofFile.isEmpty() || receiptFromEra.get() < 0)) {
+            throw CliException.usage("--receipt-from-era requires --receipt or --certificate, and an era of 0 or more");
         }
         return config().withCloseTimeout(CLOSE_TIMEOUT);
     }
@@ -140,29 +162,35 @@ public final class ClientOptions {
      */
     @CanIgnoreReturnValue
     public boolean saveReceipt(Optional<Receipt> receipt, ClientConfig config, PrintWriter err) {
-        Optional<Path> file = receiptFile();
-        if (file.isEmpty()) {
+        if (receiptFile == null) {
             return true;
         }
         if (receipt.isEmpty()) {
             throw CliException.unreachable("the operation completed, but the reply has no receipt");
         }
+        return save(
+                "receipt", receiptFile, receipt.get().encode(), receipt.get().era(), config, err);
+    }
+
+    /** Works like {@link #saveReceipt}. Only a read with {@code --certificate} has a certificate. */
+    @CanIgnoreReturnValue
+    public boolean saveCertificate(Optional<Certificate> certificate, ClientConfig config, PrintWriter err) {
+        return certificate
+                .map(signed ->
+                        save("certificate", certificateFile.orElseThrow(), signed.encode(), signed.era(), config, err))
+                .orElse(true);
+    }
+
+    private boolean save(String kind, Path file, Bytes proof, long era, ClientConfig config, PrintWriter err) {
         try {
-            DurableFiles.overwrite(
-                    file.get(), receipt.get().encode().toByteArray(), DurableFiles.ownerOnly(file.get()));
+            DurableFiles.overwrite(file, proof.toByteArray(), DurableFiles.ownerOnly(file));
         } catch (IOException e) {
-            err.println("pbft: the operation has completed, but its receipt cannot be written to " + file.get()
-                    + ": " + e + ". The receipt, in hexadecimal: "
-                    + receipt.get().encode().toHex());
+            err.println("pbft: the operation has completed, but its " + kind + " cannot be written to " + file + ": "
+                    + e + ". The " + kind + ", in hexadecimal: " + proof.toHex());
             return false;
         }
-        ReceiptProofFile.fetchAndSave(
-                file.get(),
-                identity.clusterDirectory().configFile(),
-                config,
-                receiptFromEra.orElse(config.cluster().era().number()),
-                receipt.get().era(),
-                err);
+        long fromEra = receiptFromEra.orElse(config.cluster().era().number());
+        ReceiptProofFile.fetchAndSave(file, identity.clusterDirectory().configFile(), config, fromEra, era, err);
         return true;
     }
 

@@ -27,6 +27,7 @@ import picocli.CommandLine.Parameters;
             "Examples:",
             "  pbft get --dir D greeting",
             "  pbft get --dir D greeting --read ordered --receipt get.receipt --json",
+            "  pbft get --dir D greeting --certificate greeting.cert",
             "  pbft get --dir D picture --file picture.png",
             "",
             "On a terminal, control characters in a value are shown escaped."
@@ -44,6 +45,11 @@ public final class GetCommand extends KvCommand {
             description = "Write the value to FILE, byte for byte, instead of printing it.")
     private Optional<Path> file = Optional.empty();
 
+    @Option(names = "--certificate", paramLabel = "FILE", description = ClientOptions.CERTIFICATE_HELP)
+    void requestCertificate(Path certificateFile) {
+        options().requestCertificate(certificateFile);
+    }
+
     @Override
     KvOperation operation() {
         file.ifPresent(path -> {
@@ -55,7 +61,7 @@ public final class GetCommand extends KvCommand {
 
     @Override
     ReadMode readMode(boolean withReceipt) {
-        return read.mode(withReceipt);
+        return options().certificateFile().isPresent() ? read.certified() : read.mode(withReceipt);
     }
 
     @Override

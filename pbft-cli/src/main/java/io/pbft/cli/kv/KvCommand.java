@@ -84,8 +84,9 @@ public abstract class KvCommand implements Callable<Integer> {
         boolean isReceiptSaved;
         try (PbftClient client = PbftClient.connect(config)) {
             reply = send(client, operation, mode, config);
-            isReceiptSaved = options.saveReceipt(
-                    reply.receipt(), config, spec.commandLine().getErr());
+            PrintWriter err = spec.commandLine().getErr();
+            isReceiptSaved = options.saveReceipt(reply.receipt(), config, err)
+                    && options.saveCertificate(reply.certificate(), config, err);
             exit = printResult(KvResult.decode(reply.result()), text, document);
             for (var next = continuation(); next.isPresent() && !out.checkError(); next = continuation()) {
                 exit = printResult(
@@ -94,11 +95,16 @@ public abstract class KvCommand implements Callable<Integer> {
         }
         if (options.json()) {
             document.put("ok", exit == Exit.OK);
-            document.put("seq", reply.seq());
+            if (reply.certificate().isEmpty()) {
+                document.put("seq", reply.seq());
+            }
             document.put("timeMillis", reply.timeMillis());
             options.receiptFile()
                     .filter(file -> isReceiptSaved)
                     .ifPresent(file -> document.put("receipt", file.toString()));
+            options.certificateFile()
+                    .filter(file -> isReceiptSaved)
+                    .ifPresent(file -> document.put("certificate", file.toString()));
             Json.print(out, document);
         }
         out.flush();
@@ -112,9 +118,10 @@ public abstract class KvCommand implements Callable<Integer> {
         PrintWriter err = spec.commandLine().getErr();
         try {
             Bytes payload = operation.encode();
-            return mode == ReadMode.FAST ? client.query(payload, mode) : client.call(payload);
+            return mode == ReadMode.ORDERED ? client.call(payload) : client.query(payload, mode);
         } catch (OperationFailedException e) {
             options.saveReceipt(e.receipt(), config, err);
+            options.saveCertificate(e.certificate(), config, err);
             String message = "the service rejected the operation: " + e.getMessage();
             // For these operations, a negative result means an absent key or a lost race.
             throw operation instanceof KvOperation.Get || operation instanceof KvOperation.CompareAndSet

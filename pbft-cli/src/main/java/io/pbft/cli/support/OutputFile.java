@@ -26,9 +26,9 @@ public final class OutputFile {
                 "it contains a backup or a private key");
     }
 
-    /** @throws CliException if {@code file} has any content other than a receipt */
-    public static void requireReceiptOrEmpty(String option, Path file) {
-        refuseIf(option, file, start -> !start.isEmpty() && !start.startsWith("PBFTRCPT"), "it is not a receipt");
+    /** @throws CliException if {@code file} has any content other than a proof of this kind */
+    public static void requireProofOrEmpty(String kind, String magic, Path file) {
+        refuseIf("--" + kind, file, start -> !start.isEmpty() && !start.startsWith(magic), "it is not a " + kind);
     }
 
     private static void refuseIf(String option, Path file, Predicate<String> isProtected, String reason) {

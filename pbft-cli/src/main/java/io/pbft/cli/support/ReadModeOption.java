@@ -23,6 +23,13 @@ public final class ReadModeOption {
             })
     private @Nullable Mode mode;
 
+    public ReadMode certified() {
+        if (mode == Mode.ORDERED) {
+            throw CliException.usage("--read ordered has no certificate. Remove it, or use --receipt instead");
+        }
+        return ReadMode.CERTIFIED;
+    }
+
     public ReadMode mode(boolean withReceipt) {
         if (mode == Mode.FAST && withReceipt) {
             throw CliException.usage("--read fast has no receipt, because the read is not ordered. Use --read ordered");

@@ -41,6 +41,7 @@ import org.junit.jupiter.api.io.TempDir;
 class CallCommandTest {
     private static final String KEY = "Idempotency-Key";
     private static final String BINARY = "application/octet-stream";
+    private static final String EXPECT_FAILURE = "--outcome=failed";
     private static final Duration PATIENT = Duration.ofSeconds(50);
     private static ShopCluster cluster;
 
@@ -146,11 +147,57 @@ class CallCommandTest {
         return new String(python.getInputStream().readAllBytes(), StandardCharsets.UTF_8);
     }
 
-    private String verifyAnswer(String request, String response) throws IOException {
-        return verifyWithPython(
-                Files.writeString(data.resolve("answer.json"), response.substring(4)),
-                "--service=echo",
-                "--request-file=" + Files.writeString(data.resolve("request"), request));
+    private static CommandRun verifyWithJava(Path file, String... options) {
+        return CommandRun.of(Stream.concat(
+                        Stream.of("verify", "--config", cluster.shop.resolve("cluster.json"), file), Stream.of(options))
+                .toArray());
+    }
+
+    /** Returns the output of the Python verifier, after checking that {@code pbft verify} has the same verdict. */
+    private String verifyAnswer(String request, String response, String... more) throws IOException {
+        Path file = Files.writeString(data.resolve("answer.json"), response.substring(4));
+        String[] options = Stream.concat(
+                        Stream.of(
+                                "--service=echo",
+                                "--request-file=" + Files.writeString(data.resolve("request"), request)),
+                        Stream.of(more))
+                .toArray(String[]::new);
+        String python = verifyWithPython(file, options);
+        CommandRun java = verifyWithJava(file, options);
+        assertThat(java.exit()).as(python + java).isEqualTo(python.startsWith("{") ? 0 : 1);
+        return python;
+    }
+
+    @Test
+    void bothVerifiersFailForARejectedRequestUnlessItIsExpected() throws IOException {
+        start();
+        String failed = post("echo/operations?receipt=true", "false");
+        assertThat(verifyAnswer("false", failed)).startsWith("not valid").contains("FAILED", "that is not true");
+        assertThat(verifyAnswer("false", failed, EXPECT_FAILURE)).startsWith("{");
+        assertThat(verifyAnswer("1", post("echo/operations?receipt=true", "1"), EXPECT_FAILURE))
+                .startsWith("not valid");
+    }
+
+    @Test
+    void querySavesACertificateOfItsOutcome() {
+        Path file = data.resolve("certificate");
+        assertThat(call("--service=echo", "--certificate", file, "1").err()).contains("requires --query");
+        assertThat(call("--service=echo", "--query", "--json", "--certificate", file, "[1]")
+                        .out())
+                .contains("\"result\":[1]", "certificateFile")
+                .doesNotContain("seq");
+        assertThat(verifyWithJava(file, "--service=echo", "--request=[1]", "--max-age=1h", "--client-id=1")
+                        .out())
+                .startsWith("The certificate is valid");
+
+        assertThat(call("--service=echo", "--query", "--certificate", file, "false")
+                        .exit())
+                .isEqualTo(1);
+        assertThat(verifyWithJava(file, "--service=echo", "--request=false").exit())
+                .isEqualTo(1);
+        assertThat(verifyWithJava(file, "--service=echo", "--request=false", EXPECT_FAILURE)
+                        .exit())
+                .isZero();
     }
 
     @Test
@@ -170,10 +217,7 @@ class CallCommandTest {
         for (Map.Entry<String, String> problem : problems.entrySet()) {
             String[] options = problem.getKey().split(" ");
             boolean matches = problem.getValue().isEmpty();
-            CommandRun java = CommandRun.of(Stream.concat(
-                            Stream.of("verify", "--config", cluster.shop.resolve("cluster.json"), receipt),
-                            Stream.of(options))
-                    .toArray());
+            CommandRun java = verifyWithJava(receipt, options);
             assertThat(java.exit()).as(problem.getKey()).isEqualTo(matches ? 0 : 1);
             assertThat(java.out()).contains(problem.getValue(), "echo", "[1]");
             assertThat(verifyWithPython(answer, options))
@@ -204,12 +248,13 @@ class CallCommandTest {
         String binary = post("echo/operations?receipt=true&encoding=hex", "\0\0\0" + "1", "Content-Type", BINARY);
         String failed = post("echo/operations?receipt=true", "false");
         String failureHex = "\"resultHex\":\"" + Bytes.utf8("that is not true").toHex() + "\"";
-        assertThat(List.of(verifyAnswer("\0\0\0" + "1", binary), verifyAnswer("false", failed)))
+        assertThat(List.of(verifyAnswer("\0\0\0" + "1", binary), verifyAnswer("false", failed, EXPECT_FAILURE)))
                 .allMatch(line -> line.startsWith("{"));
         assertThat(List.of(
                         verifyAnswer("\0\0\0" + "1", binary.replace("\"resultHex\":\"00000031\"", "\"result\":1")),
-                        verifyAnswer("false", failed.replace("\"error\":\"that is not true\"", failureHex)),
-                        verifyAnswer("false", failed.replace("\"outcome\":\"failed\",", ""))))
+                        verifyAnswer(
+                                "false", failed.replace("\"error\":\"that is not true\"", failureHex), EXPECT_FAILURE),
+                        verifyAnswer("false", failed.replace("\"outcome\":\"failed\",", ""), EXPECT_FAILURE)))
                 .allMatch(line -> line.startsWith("not valid"));
     }
 
@@ -243,11 +288,23 @@ class CallCommandTest {
                 assertThat(verifyWithPython(receipt)).startsWith("{\"client\": 1,");
             }
 
+            Path certificate = data.resolve("certificate");
+            assertThat(call("--service=echo", "--query", "--certificate", certificate, "1")
+                            .exit())
+                    .isZero();
+            assertThat(verifyWithJava(certificate, "--trust=" + data.resolve("trust.json"))
+                            .out())
+                    .contains("read in era 3");
+            assertThat(data.resolve("trust.json"))
+                    .content()
+                    .contains("\"number\" : 3")
+                    .doesNotContain("127.0.0.1");
+
             start();
             String answer = post("echo/operations?receipt=true", "[1.10]", KEY, "a");
             assertThat(verifyAnswer("[1.10]", answer)).contains("\"EXECUTED\"");
             assertThat(post("echo/operations?receipt=true", "[1.10]", KEY, "a")).isEqualTo(answer);
-            assertThat(verifyAnswer("false", post("echo/queries?receipt=true", "false")))
+            assertThat(verifyAnswer("false", post("echo/queries?receipt=true", "false"), EXPECT_FAILURE))
                     .contains("\"FAILED\"");
             assertThat(verifyAnswer("[1.10]", answer.replace("[1.10]", "[1.1]")))
                     .contains("does not prove the field 'result'");

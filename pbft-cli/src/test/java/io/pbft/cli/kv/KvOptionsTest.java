@@ -68,6 +68,11 @@ class KvOptionsTest {
             cas copy 3432 x                                | 0 | ok
             get a --read fast --receipt R                  | 2 | has no receipt
             get a --receipt-from-era 0                     | 2 | requires --receipt
+            get b --certificate R --json                   | 0 | "value":"2","timeMillis"
+            get b --certificate R --receipt-from-era 0     | 0 | 2
+            get b --certificate R --read ordered           | 2 | has no certificate
+            get b --certificate R --receipt OUT            | 2 | found both
+            get b --certificate IN                         | 2 | it is not a certificate
             get a --timeout 0                              | 2 | --timeout
             get own/absent --client 1                      | 1 | there is no key
             get a --client 1                               | 2 | may not use keys
@@ -156,7 +161,7 @@ class KvOptionsTest {
                         .toArray());
                 assertThat(command.exit()).as(row + ": " + command.err()).isEqualTo(Integer.parseInt(cells[1]));
                 assertThat(command.out() + command.err()).as(row).contains(cells[2]);
-                if (command.exit() == 0 && cells[0].contains("--receipt R")) {
+                if (command.exit() == 0 && cells[0].matches(".*--(receipt|certificate) R.*")) {
                     run("verify", "--config", dir.resolve("cluster.json"), receipt);
                     Files.delete(receipt);
                 }
