@@ -41,8 +41,8 @@ final class FieldScan {
 
     /** The methods that return their first operand, a view of it, or one of its elements. */
     private static final Pattern PARTS = Pattern.compile("java/(util/(?!function/|stream/)[^.]*|lang/Iterable)\\."
-            + "(get(First|Last|OrDefault|Value)?|peek\\w*|values|\\w+(Key|Entry)Set|keySet|entrySet|\\w*[iI]terator|next"
-            + "|(sub|head|tail)(List|Map|Set)|requireNonNull)\\(");
+            + "(get(First|Last|OrDefault|Value)?|peek\\w*|values|\\w*([kK]ey|[eE]ntry)Set"
+            + "|\\w*[iI]terator|next|(sub|head|tail)(List|Map|Set)|requireNonNull)\\(");
 
     private sealed interface Holder {}
 

@@ -19,7 +19,7 @@ import org.objectweb.asm.tree.InvokeDynamicInsnNode;
 import org.objectweb.asm.tree.MethodInsnNode;
 import org.objectweb.asm.tree.MethodNode;
 
-/** Finds the methods that handlers can call, as opposed to those that only set up the service, draw samples or run a client. */
+/** Finds the methods that handlers can call, without the code that only sets up the service, draws samples or runs a client. */
 final class HandlerCode {
     private static final Pattern HANDLER = Pattern.compile(
             "\\(.*Lio/pbft/(checkpoint/State(View)?|replica/(Operation|service/(Transaction|QueryContext)));.*\\)");

@@ -43,7 +43,7 @@ class FieldScanTest {
         final List<String> all = new ArrayList<>(); | c.items().forEach(all::add); | the field S.all
         final List<String> all = new ArrayList<>(); | c.items().forEach(it -> all.add(it)); | the field S.all
         final List<String> all = new ArrayList<>(); | Lists.append(1, all); | the field S.all
-        final List<String> all = new ArrayList<>(); List<String> all() { return all; } | all().clear(); | the field S.all
+        final List<Long> all = new ArrayList<>(); List<?> all() { return all; } | all().clear(); | the field S.all
         final Counter ids = new Counter(); | ids.next(); | the field S.ids
         final Ids ids = new Counter(); | ids.next(); | the field S.ids
         | Counter.SHARED.next(); | the static field Counter.SHARED
@@ -173,7 +173,7 @@ class FieldScanTest {
             public StateMachine create() {
                 return new StateMachine() {
                     long last;
-                    public Bytes apply(Operation operation, State state) { last++; org.other.Cache.fill(); return null; }
+                    public Bytes apply(Operation op, State state) { last++; org.other.Cache.fill(); return null; }
                     public Bytes query(Operation operation, StateView state) { new Typed(); return null; }
                 };
             }

@@ -234,7 +234,7 @@ class AgreedCodeTest {
     void jarWhoseStepsMayVaryIsReportedAndNotCounted(String members, String body, String reason) throws IOException {
         Path jar = build(members, body + "; work(0)");
         assertThat(JarScan.warnings(jar))
-                .filteredOn(warning -> !warning.contains("the hash code of Sums$Side"))
+                .filteredOn(warning -> !warning.matches(".*(the hash code of Sums.Side|this lambda captures).*"))
                 .singleElement()
                 .asString()
                 .contains("cannot count", reason);

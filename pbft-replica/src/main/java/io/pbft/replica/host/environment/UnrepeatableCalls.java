@@ -10,7 +10,7 @@ public enum UnrepeatableCalls {
             "java/time/(Clock|InstantSource)\\.(system|tick[A-Z])",
             "java/util/(Date|GregorianCalendar)\\.<init>\\((\\)|Ljava/util/TimeZone)",
             "java/util/Calendar\\.getInstance\\(",
-            // The JDK knows the dates on which countries change their currency.
+            // The result changes on the date on which a country adopts a new currency.
             "java/util/Currency\\.(getInstance\\(Ljava/util/Locale|(getA|a)vailableCurrencies)",
             "com/google/common/base/Stopwatch\\.create",
             "kotlin/time/TimeSource\\$Monotonic\\."),

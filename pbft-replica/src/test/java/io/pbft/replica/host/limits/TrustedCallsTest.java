@@ -62,8 +62,8 @@ class TrustedCallsTest {
 
         assertThat(found)
                 .as(
-                        "Review the JDK's new methods. Price each one whose size is an argument, at a new feature level, and"
-                                + " list the rest in %s",
+                        "Review the JDK's new methods. If a size is an argument, price the method at a new feature"
+                                + " level. List the rest in %s",
                         UNSIZED)
                 .containsExactlyInAnyOrderElementsOf(listed());
     }
