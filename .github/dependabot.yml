@@ -6,6 +6,10 @@ updates:
     schedule:
       interval: weekly
     open-pull-requests-limit: 0
+  - package-ecosystem: npm
+    directory: /integrations/pbft-js
+    schedule:
+      interval: monthly
   - package-ecosystem: github-actions
     directory: /
     schedule:

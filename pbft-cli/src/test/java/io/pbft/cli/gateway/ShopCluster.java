@@ -11,6 +11,7 @@ import io.pbft.crypto.Bytes;
 import io.pbft.gateway.Payloads;
 import io.pbft.gateway.testing.ShopServices;
 import io.pbft.protocol.ClusterConfig;
+import io.pbft.replica.StateMachine;
 import io.pbft.replica.server.net.FreePorts;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -61,7 +62,39 @@ final class ShopCluster implements AutoCloseable {
         Path approval = save("approval", with(sources, "genesis", "approve", "--accept-risks", "--dir", acme, genesis));
         run(with(sources.stream().limit(2).toList(), "genesis", "install", "--dir", acme, genesis, approval));
         run("genesis", "install", "--dir", shop, genesis, approval);
-        replicas.startFour(acme, () -> services.create().with("agenda", new Agenda().create()));
+        replicas.startFour(acme, this::machine);
+    }
+
+    private StateMachine machine() {
+        return services.create().with("agenda", new Agenda().create());
+    }
+
+    /** Registers the next client, whose key is in a new directory. */
+    void addClient(Path dir, int id, String options) throws IOException {
+        String key = run("key", "generate", "--dir", dir);
+        Files.copy(shop.resolve("cluster.json"), dir.resolve("cluster.json"));
+        pass("client add --accept-risks " + options + " --public-key " + key);
+        run("key", "install", "--dir", dir, "client-" + id);
+    }
+
+    /** Stops the primary, and returns its ID. */
+    int stopPrimary() {
+        int primary = replicas.ids().stream()
+                .filter(id -> replicas.status(id).role().equals("primary"))
+                .findFirst()
+                .orElseThrow();
+        replicas.stop(primary);
+        return primary;
+    }
+
+    /** Replaces a stopped replica with replica 4, which starts era 1. */
+    void replace(int id) throws IOException {
+        int port = FreePorts.reserveOn("127.0.0.1", 1).get(0);
+        String key = run("key", "generate", "--dir", acme);
+        pass("member replace " + id + " --accept-risks --port " + port + " --public-key " + key);
+        run("org", "join", "--dir", acme, root.resolve("proposal-" + (proposals - 1)));
+        replicas.start(acme, 4, machine());
+        replicas.awaitEra(1);
     }
 
     private static Object[] with(List<Object> options, Object... command) {

@@ -15,7 +15,8 @@ import java.util.TreeMap;
 /** The text files of the current checkout, excluding build output and tool directories. */
 record Repository(Path root, Map<String, String> files, List<Source> sources) {
     private static final long TEXT_BYTES_MAX = 4 << 20;
-    private static final List<String> NOT_SOURCES = List.of("target", ".git", ".idea", ".vscode", ".settings", ".pbft");
+    private static final List<String> NOT_SOURCES =
+            List.of("target", "node_modules", ".git", ".idea", ".vscode", ".settings", ".pbft");
 
     private static final Repository CHECKOUT = read();
 
