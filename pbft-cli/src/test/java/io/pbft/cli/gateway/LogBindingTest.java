@@ -16,9 +16,11 @@ import io.pbft.client.admin.AdminClient;
 import io.pbft.crypto.Bytes;
 import io.pbft.crypto.Digest;
 import io.pbft.crypto.Ed25519;
+import io.pbft.crypto.PublicKey;
 import io.pbft.gateway.Answer;
 import io.pbft.gateway.KeyInheritance;
 import io.pbft.gateway.KeyedOperations;
+import io.pbft.protocol.ClusterConfig;
 import io.pbft.protocol.ProtocolParameters;
 import io.pbft.protocol.Rights;
 import io.pbft.protocol.kv.KvOperation;
@@ -65,7 +67,7 @@ class LogBindingTest {
     @BeforeAll
     static void startCluster() {
         NewCluster.local(4)
-                .withClients(7)
+                .withClients(8)
                 .withParameters(ProtocolParameters.builder().ledger(1).build())
                 .in(dir);
         start(REPLICAS, dir);
@@ -299,16 +301,19 @@ class LogBindingTest {
 
     @Test
     void bindingSurvivesARotationOfTheKeyButNotTheLossOfTheKeys() throws IOException {
-        Bytes oldKey = Digest.of(Bytes.utf8("old")).toBytes();
+        LogBinding bound = awaitBinding(open(client(7), "log"));
+        stopGateways();
         Bytes key = Digest.of(Bytes.utf8("rotated")).toBytes();
-        LogBinding bound;
+        PublicKey publicKey = new Ed25519().signer(key).publicKey();
         try (AdminClient admin = AdminClient.fromDirectory(dir)) {
-            admin.acceptingRisks().addClient(new Ed25519().signer(oldKey).publicKey(), "added", Rights.ALL);
-            bound = awaitBinding(open(ClientConfig.of(client(0).cluster(), 7, oldKey), "log"));
-            stopGateways();
-            admin.rotateClientKey(7, new Ed25519().signer(key).publicKey());
+            admin.rotateClientKey(7, publicKey);
         }
-        ClientConfig rotated = ClientConfig.of(client(0).cluster(), 7, key).withDeadline(PATIENT);
+        ClusterConfig old = client(0).cluster();
+        List<ClusterConfig.ClientInfo> clients = new ArrayList<>(old.clients());
+        clients.set(7, new ClusterConfig.ClientInfo(7, publicKey));
+        ClusterConfig cluster = new ClusterConfig(
+                old.clusterId(), old.replicas(), clients, old.parameters(), old.administrators(), old.era());
+        ClientConfig rotated = ClientConfig.of(cluster, 7, key).withDeadline(PATIENT);
         assertThat(send(open(rotated, "log"), "rotated")).isEqualTo(Answer.Kind.EXECUTED);
         stopGateways();
 
