@@ -631,6 +631,21 @@ class TableChangesTest {
     }
 
     @Test
+    void indexIsRebuiltIfItBecomesUniqueAgainBeforeItsOldRecordsAreDeleted() throws IOException {
+        start(8, 2_100, PLAIN);
+        put(2_099, 5);
+        activate(unique("r.n()"));
+        finish();
+        activate(PLAIN);
+        delete(5);
+        activate(unique("r.n()"));
+
+        assertThat(progress().get(0).unavailableIndexes()).containsExactly("a");
+        finish();
+        assertThat(count("_duplicate")).isZero();
+    }
+
+    @Test
     void indexThatBecomesUniqueDuringItsBuildRefusesNewKeysAndRecordsDuplicates() throws IOException {
         start(8, 2_100, "A, B)", "B)");
         put(1, 5);

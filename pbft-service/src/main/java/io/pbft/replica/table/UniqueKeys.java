@@ -11,7 +11,7 @@ import java.util.Optional;
 import java.util.function.Supplier;
 
 /**
- * Enforces the unique indexes of a table, and records the keys that several rows already had before an activation. The entries are
+ * Enforces the unique indexes of a table, and records the keys that several rows had before an activation. The entries are
  * those of any other index, so duplicates can be read. {@code spec/tables.md} has the arguments.
  */
 record UniqueKeys<V>(Table<?, V> table, State state) {

@@ -13,7 +13,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
 
-/** Checks that timers cause no traffic before their deadlines, and fire at the first opportunity (rules: due timers, table pace). */
+/** Checks that timers cause no traffic before their deadlines, and fire at the first opportunity (rule: due timers). */
 final class TimerCheck {
     /** The agreed time and the earliest deadline after a batch. */
     private record Times(long agreedMillis, long nextTimerMillis) {}
@@ -63,24 +63,27 @@ final class TimerCheck {
         timesBySeq.add(new Times(batch.timeMillis(), executed.nextTimerMillis()));
     }
 
-    /** Checks that background work uses an idle cluster, and runs among operations only at its regular interval. */
+    /** Checks that background work uses an idle cluster, and otherwise keeps its regular interval (rule: table pace). */
     private void checkTablePace(Effect.Execute batch, Input.Executed executed) {
         boolean isIdle = batch.calls().isEmpty();
         for (Input.TimerResult timer : executed.timers()) {
             FiredTimer fired = FiredTimer.decode(timer.operation());
-            if (!fired.name().equals(TableChanges.TIMER_NAME)
-                    || !timer.result().content().equals(TablePace.UNFINISHED)) {
+            if (!fired.name().equals(TableChanges.TIMER_NAME)) {
                 continue;
             }
-            TableStep previous = lastSteps.put(fired.service(), new TableStep(batch.timeMillis(), isIdle));
+            boolean isStep = timer.result().content().equals(TablePace.UNFINISHED);
+            TableStep previous = lastSteps.get(fired.service());
+            if (isStep) {
+                lastSteps.put(fired.service(), new TableStep(batch.timeMillis(), isIdle));
+            }
             if (previous != null
                     && batch.timeMillis() - previous.timeMillis() < ServiceTimers.REPEAT_MILLIS_MIN
-                    && !(isIdle && previous.isIdle())) {
+                    && (!previous.isIdle() || (isStep && !isIdle))) {
                 findings.report(
                         Check.VALIDITY,
                         "background work ran early at sequence number " + batch.seq()
                                 + ", although clients were active");
-            } else if (isIdle && executed.nextTimerMillis() > batch.timeMillis() + 1) {
+            } else if (isStep && isIdle && executed.nextTimerMillis() > batch.timeMillis() + 1) {
                 findings.report(Check.LIVENESS, "background work pauses after the idle sequence number " + batch.seq());
             }
         }

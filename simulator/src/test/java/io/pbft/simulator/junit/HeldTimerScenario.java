@@ -66,11 +66,11 @@ public final class HeldTimerScenario extends TypedService {
                 false);
     }
 
-    /** Like {@link #firstViolation(long)}, with a client whose requests interrupt the early steps (rule: table pace). */
+    /** Like {@link #firstViolation(long)}, with a light client for even seeds, and otherwise busy ones (rule: table pace). */
     public static String firstPaceViolation(long seed) {
+        String load = seed % 2 == 0 ? "--clients 1 --ops 10 --think 40ms" : "--clients 3 --ops 36 --think 1ms";
         return firstViolation(
-                "--feature-level 8 --clients 1 --ops 10 --read-share 0 --think 40ms --latency 5ms..6ms"
-                        + " --parameters ledger=1 --seed " + seed,
+                load + " --feature-level 8 --read-share 0 --latency 5ms..6ms" + " --parameters ledger=1 --seed " + seed,
                 false);
     }
 

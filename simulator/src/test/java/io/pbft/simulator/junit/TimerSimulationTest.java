@@ -65,7 +65,7 @@ class TimerSimulationTest {
     @Test
     @Tag("slow")
     void buildUsesTheGapsBetweenRequestsWithoutAViewChange() {
-        assertThat(HeldTimerScenario.firstPaceViolation(1)).isEmpty();
+        assertThat(HeldTimerScenario.firstPaceViolation(2)).isEmpty();
     }
 
     @Test

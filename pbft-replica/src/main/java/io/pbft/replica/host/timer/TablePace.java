@@ -7,8 +7,8 @@ import java.util.function.UnaryOperator;
 
 /**
  * Lets the background work on tables use an idle cluster (rule: table pace). A step in a batch without operations makes the
- * timer <i>early</i>, which means due in the next millisecond. If an early timer fires in a batch with operations, it runs no step
- * and returns to the regular interval.
+ * timer <i>early</i>, which means due in the next millisecond. If an early timer fires in a batch with operations, it runs no
+ * step and returns to the regular interval.
  */
 public final class TablePace {
     /** The result of a step that leaves work. A jar below feature level 8 never returns it. */

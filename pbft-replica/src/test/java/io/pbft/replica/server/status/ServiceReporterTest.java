@@ -3,12 +3,14 @@ package io.pbft.replica.server.status;
 import static java.util.concurrent.TimeUnit.SECONDS;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import com.fasterxml.jackson.databind.ObjectMapper;
 import io.pbft.checkpoint.State;
 import io.pbft.checkpoint.store.MemoryStateStore;
 import io.pbft.crypto.Bytes;
 import io.pbft.crypto.Digest;
 import io.pbft.protocol.membership.FeatureLevel;
 import io.pbft.protocol.membership.ServiceCondition;
+import io.pbft.protocol.membership.ServiceReport;
 import io.pbft.protocol.membership.ServiceReport.Entry;
 import io.pbft.protocol.service.JarVersion;
 import io.pbft.protocol.service.Service;
@@ -85,6 +87,23 @@ class ServiceReporterTest {
                         "is correcting a stale index of the table rows, so earlier queries may have omitted rows",
                         "has at least 1 failed row in the table rows",
                         "has at least 1 duplicate key in the unique indexes of the table rows");
+    }
+
+    @Test
+    void totalIsConfirmedSeparatelyAndIsUnknownForAnEarlierRelease() throws Exception {
+        String released = """
+                {"service": "bank", "kind": "building", "table": "rows", "count": 9}""";
+        List<ServiceReport> reports = Stream.of(
+                        new ObjectMapper().readValue(released, ServiceCondition.class),
+                        new ServiceCondition("bank", "building", "rows", 8, 1_000_000),
+                        new ServiceCondition("bank", "building", "rows", 7, 20))
+                .map(each ->
+                        new ServiceReport(List.of(), List.of(), true, List.of(), List.of(each), Map.of(), List.of()))
+                .toList();
+
+        assertThat(ServiceCondition.confirmed(reports, 2))
+                .containsExactly(new ServiceCondition("bank", "building", "rows", 8, 20));
+        assertThat(reports.getFirst().conditions().getFirst().describe()).contains("(9 rows and");
     }
 
     @Test

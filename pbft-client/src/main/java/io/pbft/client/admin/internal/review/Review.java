@@ -26,7 +26,7 @@ public record Review(List<Risk> risks, List<String> notes, List<String> explanat
             "To avoid that, add it as a plain index in one version, and make it unique in the next, once"
                     + " 'pbft status' no longer shows its build. That needs feature level 8.";
 
-    /** The note for a jar with a unique index. Only a trial can tell whether the activation builds that index. */
+    /** The note for a jar with a unique index. Only a trial can show whether the activation builds that index. */
     public static final String UNIQUE_INDEX =
             "If this version adds or changes a unique index of a large table, every write that adds a key fails"
                     + " until the index is built. " + TWO_VERSIONS;
