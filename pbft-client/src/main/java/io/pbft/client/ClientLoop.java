@@ -154,6 +154,7 @@ final class ClientLoop implements Network.Listener, Following.SubscriptionContro
     private long lastTicket;
     private boolean tickScheduled;
     private long idleSinceNanos;
+    private boolean isSessionDue;
     private long invalidFrameCount;
     private final DeferredReplies laterEraReplies = new DeferredReplies();
 
@@ -199,7 +200,8 @@ final class ClientLoop implements Network.Listener, Following.SubscriptionContro
         frameBacklogs.forEach(backlog -> backlog.setBytesMax(limits.frameBytesMax()));
     }
 
-    void start() {
+    /** @param opensSession whether to probe the first session immediately, and not when a call may need it */
+    void start(boolean opensSession) {
         for (int i = 0; i < config.cluster().era().members().idLimit(); i++) {
             core.step(new Input.ConnectionChanged(i, false), effects);
         }
@@ -212,7 +214,10 @@ final class ClientLoop implements Network.Listener, Following.SubscriptionContro
                     id,
                     trustedIn.replica(id).orElseThrow().address());
         });
-        core.step(new Input.SessionStarted(epochs.next(), true), effects);
+        isSessionDue = !opensSession;
+        if (opensSession) {
+            core.step(new Input.SessionStarted(epochs.next(), true), effects);
+        }
         network.start(this);
     }
 
@@ -436,8 +441,8 @@ final class ClientLoop implements Network.Listener, Following.SubscriptionContro
                 pendingCallbackMarkers--;
             }
         }
-        if (wasIdle && !bufferedCalls.isEmpty()) {
-            renewIdleSession();
+        if (!bufferedCalls.isEmpty()) {
+            renewIdleSession(wasIdle);
         }
         if (!shouldBufferCalls()) {
             begin();
@@ -491,10 +496,14 @@ final class ClientLoop implements Network.Listener, Following.SubscriptionContro
         }
     }
 
-    private void renewIdleSession() {
-        boolean paused = clock.nanoTime() - idleSinceNanos > SESSION_IDLE_NANOS_MAX;
-        if (paused && core.report().pending() == 0) {
-            stepCore(nextSession());
+    /** A certified read needs no session, and must not cause a probe, because the probe is ordered and enters the ledger. */
+    private void renewIdleSession(boolean wasIdle) {
+        isSessionDue |= wasIdle && clock.nanoTime() - idleSinceNanos > SESSION_IDLE_NANOS_MAX;
+        if (isSessionDue && !bufferedCalls.stream().allMatch(Input.CertifiedRead.class::isInstance)) {
+            isSessionDue = false;
+            if (core.report().pending() == 0) {
+                stepCore(nextSession());
+            }
         }
     }
 

@@ -78,13 +78,14 @@ public final class PbftClient implements AutoCloseable {
             Network network,
             Function<ClusterConfig, Verifier> verifiers,
             Optional<ClientThreads> sharedThreads,
-            @Nullable OperationLog log) {
+            @Nullable OperationLog log,
+            boolean opensSession) {
         this.config = config;
         this.network = network;
         this.sharedThreads = sharedThreads;
         this.loop = new ClientLoop(config, network, verifiers, log);
         sharedThreads.ifPresent(threads -> threads.register(this));
-        loop.start();
+        loop.start(opensSession);
     }
 
     /**
@@ -110,7 +111,8 @@ public final class PbftClient implements AutoCloseable {
                 new NettyNetwork(config, shared),
                 cluster -> threads.sharedVerifier(config, cluster),
                 shared,
-                null);
+                null,
+                true);
     }
 
     /**
@@ -131,12 +133,24 @@ public final class PbftClient implements AutoCloseable {
         return connect(config, new NettyNetwork(config, Optional.empty()), log);
     }
 
+    /** Internal. Creates a client for certified reads. Unlike other clients, it orders no probe of a session at its start. */
+    @ApiStatus.Internal
+    @SuppressWarnings("exports")
+    public static PbftClient connectWithoutSession(ClientConfig config) {
+        return connect(config, new NettyNetwork(config, Optional.empty()), null, false);
+    }
+
     /** Creates a client that uses the given network. */
     static PbftClient connect(ClientConfig config, Network network) {
         return connect(config, network, null);
     }
 
     static PbftClient connect(ClientConfig config, Network network, @Nullable OperationLog log) {
+        return connect(config, network, log, true);
+    }
+
+    private static PbftClient connect(
+            ClientConfig config, Network network, @Nullable OperationLog log, boolean opensSession) {
         NodeId self = NodeId.client(config.clientId());
         return new PbftClient(
                 config,
@@ -144,7 +158,8 @@ public final class PbftClient implements AutoCloseable {
                 cluster -> new Verifier(
                         VerifierContext.of(cluster).withSelf(self), config.scheme(), SIGNATURE_CACHE_ENTRIES),
                 Optional.empty(),
-                log);
+                log,
+                opensSession);
     }
 
     /** Submits an operation with the default {@link ClientConfig#deadline()}. */

@@ -85,7 +85,7 @@ public final class CallCommand implements Callable<Integer> {
         Bytes operation = operation();
         ClientConfig config = options.configForOneCall();
         Answer answer;
-        try (PbftClient client = PbftClient.connect(config)) {
+        try (PbftClient client = certified ? PbftClient.connectWithoutSession(config) : PbftClient.connect(config)) {
             boolean ordered = !query || options.receiptFile().isPresent();
             Optional<Answer> refusal =
                     query && ordered ? Answer.refuseCommand(client, operation).join() : Optional.empty();

@@ -82,7 +82,8 @@ public abstract class KvCommand implements Callable<Integer> {
         Reply reply;
         int exit;
         boolean isReceiptSaved;
-        try (PbftClient client = PbftClient.connect(config)) {
+        try (PbftClient client =
+                mode == ReadMode.CERTIFIED ? PbftClient.connectWithoutSession(config) : PbftClient.connect(config)) {
             reply = send(client, operation, mode, config);
             PrintWriter err = spec.commandLine().getErr();
             isReceiptSaved = options.saveReceipt(reply.receipt(), config, err)
