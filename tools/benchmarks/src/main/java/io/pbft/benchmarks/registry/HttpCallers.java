@@ -17,7 +17,7 @@ import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicLong;
 
 /**
- * Sends small keyed requests to the gateway, on one connection per caller. A single thread reads all responses, because
+ * Sends small requests to the gateway, on one connection per caller. A single thread reads all responses, because
  * the load shares its CPUs with the servers. That thread and the connections end with the JVM.
  */
 public final class HttpCallers {
@@ -48,9 +48,26 @@ public final class HttpCallers {
 
     /** Returns a future that fails unless the status is 200. The caller's previous request must have completed. */
     public CompletableFuture<Void> post(int caller, String path, String type, Bytes body) {
-        String head = "POST " + path + " HTTP/1.1\r\nHost: localhost\r\nAuthorization: Bearer " + token
-                + "\r\nContent-Type: " + type + "\r\nContent-Length: " + body.size() + "\r\nIdempotency-Key: benchmark-"
-                + keys.incrementAndGet() + "\r\n\r\n";
+        String key = "Idempotency-Key: benchmark-" + keys.incrementAndGet();
+        return send(caller, postHead(path, type, body) + key + "\r\n\r\n", body);
+    }
+
+    /** Like {@link #post}, for a request without a body, token or key. */
+    CompletableFuture<Void> get(int caller, String target) {
+        return send(caller, "GET " + target + " HTTP/1.1\r\nHost: localhost\r\n\r\n", Bytes.EMPTY);
+    }
+
+    /** Like {@link #post}, for JSON without a key, so that the gateway writes nothing to its disk. */
+    CompletableFuture<Void> postWithoutKey(int caller, String path, Bytes json) {
+        return send(caller, postHead(path, "application/json", json) + "\r\n", json);
+    }
+
+    private String postHead(String path, String type, Bytes body) {
+        return "POST " + path + " HTTP/1.1\r\nHost: localhost\r\nAuthorization: Bearer " + token + "\r\nContent-Type: "
+                + type + "\r\nContent-Length: " + body.size() + "\r\n";
+    }
+
+    private CompletableFuture<Void> send(int caller, String head, Bytes body) {
         try {
             Call call = new Call(connection(caller), System.nanoTime(), new StringBuilder(), new CompletableFuture<>());
             lastCalls.put(caller, call);

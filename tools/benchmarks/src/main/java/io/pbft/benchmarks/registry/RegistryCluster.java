@@ -3,6 +3,7 @@ package io.pbft.benchmarks.registry;
 import io.pbft.benchmarks.compare.Ports;
 import io.pbft.benchmarks.compare.Subprocess;
 import io.pbft.benchmarks.programs.Poll;
+import io.pbft.replica.server.ReplicaFolder;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
@@ -33,6 +34,24 @@ public record RegistryCluster(Path launcher, Path directory, int gatewayPort) {
         addClient("client-0", "--prefix assets# --quota 1GiB");
         addClient("client-1", "--prefix assets# --quota 1GiB");
         serve(launcher, "gateway", "gateway --dir @client-1 --listen 127.0.0.1:" + gatewayPort, "listens on");
+    }
+
+    /** Starts a public gateway with its own client 2, and returns its port. */
+    int startPublicGateway() throws IOException, InterruptedException {
+        int port = Ports.reserveConsecutive(1).get(0);
+        addClient("client-2", "--read-only --operation registry/Get");
+        serve(launcher, "public", "gateway --public --dir @client-2 --listen 127.0.0.1:" + port, "listens on");
+        return port;
+    }
+
+    /** Returns the total size of the first replica's ledger. */
+    long ledgerBytes() throws IOException {
+        try (Stream<Path> files =
+                Files.walk(ReplicaFolder.of(directory.resolve("acme"), 0).ledger())) {
+            return files.filter(Files::isRegularFile)
+                    .mapToLong(file -> file.toFile().length())
+                    .sum();
+        }
     }
 
     /** Starts a bank without a gateway. Replicas 1 and 3 use the given launcher, so every quorum includes both builds. */

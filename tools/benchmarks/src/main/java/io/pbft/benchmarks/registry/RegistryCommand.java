@@ -7,10 +7,14 @@ import io.pbft.cli.load.LoadGenerator;
 import io.pbft.cli.load.LoadGenerator.IntervalResult;
 import io.pbft.client.ClientConfig;
 import io.pbft.client.PbftClient;
+import io.pbft.crypto.Bytes;
 import io.pbft.crypto.NativeProvider;
 import java.io.IOException;
+import java.net.URLEncoder;
+import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.List;
@@ -41,6 +45,12 @@ public final class RegistryCommand implements Callable<Integer> {
 
     private static final double BASELINE_RATIO_MIN = 0.9;
 
+    /** Unlike the floors, this ratio is a target. */
+    private static final double CERTIFIED_RATIO_MIN = 2;
+
+    private static final int WRITES_IN_FLIGHT = 10;
+    private static final Duration SETTLING_TIME = Duration.ofSeconds(15);
+
     private static final String AGAINST_BASELINE = "this checkout against the baseline";
 
     @Option(
@@ -51,6 +61,15 @@ public final class RegistryCommand implements Callable<Integer> {
 
     @Option(names = "--gateway-only", description = "Compare only the gateway's transfers with those from Java.")
     private boolean gatewayOnly;
+
+    @Option(names = "--certified", description = "Compare only the gateways' certified answers with ordered receipts.")
+    private boolean certified;
+
+    @Option(
+            names = "--answers",
+            paramLabel = "N",
+            description = "The certified answers that must add nothing to the ledger.")
+    private int answers = 100_000;
 
     @Option(
             names = "--bank",
@@ -128,6 +147,11 @@ public final class RegistryCommand implements Callable<Integer> {
         if (mixed && (baseline == null || singleThread)) {
             return new Verdict(false, "--mixed needs --baseline, and excludes --single-thread.");
         }
+        if (certified && (bank != null || baseline != null || gatewayOnly || answers < 1)) {
+            return new Verdict(
+                    false,
+                    "--certified excludes --bank, --baseline and --gateway-only, and needs --answers of at least 1.");
+        }
         if (bank != null && singleThread) {
             return new SingleThread(directory, warmUpRounds, rounds).measure(bank, baseline);
         }
@@ -141,7 +165,9 @@ public final class RegistryCommand implements Callable<Integer> {
         cluster.start();
         try (PbftClient client = connect(cluster)) {
             Writes java = Writes.fromJava(client);
-            if (baseline != null) {
+            if (certified) {
+                return compareReads(cluster, java);
+            } else if (baseline != null) {
                 return compareClusters(java, baseline.toAbsolutePath().resolve("pbft"), BASELINE_RATIO_MIN);
             }
             Writes gateway = Writes.throughGateway(cluster.gatewayPort(), cluster.gatewayToken());
@@ -156,6 +182,49 @@ public final class RegistryCommand implements Callable<Integer> {
             verdicts.add(measure(routes, 100, GATEWAY_RATIO_MIN));
             verdicts.add(measure(routes, Writes.ASSETS, 0));
             return Verdict.all("the ratios of the rates", verdicts);
+        }
+    }
+
+    private Verdict compareReads(RegistryCluster cluster, Writes writes) throws IOException, InterruptedException {
+        HttpCallers outsiders = HttpCallers.start(cluster.startPublicGateway(), "");
+        HttpCallers members = HttpCallers.start(cluster.gatewayPort(), cluster.gatewayToken());
+        String path = "/v1/services/registry/queries";
+        IntFunction<String> query = id -> "{\"type\":\"Get\",\"id\":\"a" + id + "\"}";
+        Pair idle = new Pair(
+                "certified answers against receipts",
+                id -> outsiders.get(
+                        id, path + "?request=" + URLEncoder.encode(query.apply(id), StandardCharsets.UTF_8)),
+                id -> members.postWithoutKey(id, path + "?receipt=true", Bytes.utf8(query.apply(id))));
+        // The ledger comes first, because it can still grow for a moment after the last of many receipts.
+        List<Verdict> verdicts = new ArrayList<>(List.of(measureLedger(cluster, idle.tested())));
+        runRounds("warm-up", idle, 100, warmUpRounds);
+        runRounds("warm-up", idle, 1, warmUpRounds / 4);
+        verdicts.add(measure(idle, 1, CERTIFIED_RATIO_MIN));
+        verdicts.add(measure(idle, 100, CERTIFIED_RATIO_MIN));
+        Pair busy = new Pair(idle.name() + " alongside writes", idle.tested(), idle.baseline());
+        try (LoadGenerator load = newLoad(writes.transfer())) {
+            load.startClosedLoop(WRITES_IN_FLIGHT);
+            runRounds("warm-up", busy, 100, warmUpRounds / 4);
+            load.beginMeasuring();
+            verdicts.add(measure(busy, 1, 0));
+            verdicts.add(measure(busy, 100, 0));
+            System.out.println("the writes: " + Round.describe(finish(load)));
+        }
+        return Verdict.all("the certified answers", verdicts);
+    }
+
+    private Verdict measureLedger(RegistryCluster cluster, IntFunction<CompletableFuture<?>> read)
+            throws IOException, InterruptedException {
+        // An idle cluster still certifies the ledger's last entries with a checkpoint.
+        Thread.sleep(SETTLING_TIME);
+        long before = cluster.ledgerBytes();
+        try (LoadGenerator load = newLoad(read)) {
+            load.beginMeasuring();
+            load.startClosedLoop(100, answers);
+            load.completion().join();
+            long count = finish(load).operations();
+            long growth = cluster.ledgerBytes() - before;
+            return new Verdict(growth == 0, count + " answers added " + growth + " bytes to the ledger");
         }
     }
 
@@ -267,18 +336,26 @@ public final class RegistryCommand implements Callable<Integer> {
 
     private IntervalResult takeTurn(IntFunction<CompletableFuture<?>> write, int inFlight)
             throws IOException, InterruptedException {
-        try (LoadGenerator load = new LoadGenerator(1, id -> new LoadGenerator.PendingOperation(0, write.apply(id)))) {
+        try (LoadGenerator load = newLoad(write)) {
             load.startClosedLoop(inFlight);
             Thread.sleep(turnMillis / 10);
             load.beginMeasuring();
             Thread.sleep(turnMillis);
-            // Without the writes in flight, the result would miss a stall at the end of the turn.
-            load.stop();
-            IntervalResult result = load.endMeasuring();
-            if (!result.errorCounts().isEmpty()) {
-                throw new IOException("Writes failed: " + result.errorCounts() + ". See the logs in " + directory);
-            }
-            return result;
+            return finish(load);
         }
+    }
+
+    private static LoadGenerator newLoad(IntFunction<CompletableFuture<?>> call) {
+        return new LoadGenerator(1, id -> new LoadGenerator.PendingOperation(0, call.apply(id)));
+    }
+
+    private IntervalResult finish(LoadGenerator load) throws IOException {
+        // Without the calls in flight, the result would miss a stall at the end of the turn.
+        load.stop();
+        IntervalResult result = load.endMeasuring();
+        if (!result.errorCounts().isEmpty()) {
+            throw new IOException("Calls failed: " + result.errorCounts() + ". See the logs in " + directory);
+        }
+        return result;
     }
 }
