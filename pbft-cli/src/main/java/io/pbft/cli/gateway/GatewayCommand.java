@@ -52,6 +52,7 @@ import picocli.CommandLine.Option;
         footer = {
             "Examples:",
             "  pbft gateway --dir D",
+            "  pbft gateway --dir D --public --allow-host registry.example",
             "  pbft gateway --dir D --listen 10.0.0.5:8700 --token-file token \\",
             "      --cert-file gateway.crt --key-file gateway.key"
         })
@@ -82,6 +83,12 @@ public final class GatewayCommand implements Callable<Integer> {
             description = "Require the bearer token in FILE (default: the variable PBFT_GATEWAY_TOKEN, or else the file"
                     + " token in the --data directory, which the first start generates).")
     private Optional<Path> tokenFile = Optional.empty();
+
+    @Option(
+            names = "--public",
+            description = "Serve only certified queries, to anyone and without the token. The client must be read-only"
+                    + " and limited to named operations, which all become public.")
+    private boolean isPublic;
 
     @Option(
             names = "--allow-host",
@@ -151,7 +158,7 @@ public final class GatewayCommand implements Callable<Integer> {
                         : null) {
             ServerToken token = given.orElseGet(() -> ServerToken.storedIn(settings.data()));
             Access access = access(tls, token);
-            LOG.info("Callers must send {}", token);
+            LOG.info("{} must send {}", isPublic ? "Readers of /metrics" : "Callers", token);
             CompletableFuture<Integer> end = new CompletableFuture<>();
             return ShutdownSignal.runWithStopHook(
                     () -> serve(config, access, settings, end), () -> end.complete(Exit.OK));
@@ -213,7 +220,8 @@ public final class GatewayCommand implements Callable<Integer> {
                     new InetSocketAddress(typed.getHostString(), typed.getPort()),
                     tls,
                     new BearerToken(token.text()),
-                    allowedHosts);
+                    allowedHosts,
+                    isPublic);
         } catch (IllegalArgumentException e) {
             throw CliException.usage("--listen: " + e.getMessage(), e);
         }

@@ -4,6 +4,7 @@ import static java.nio.charset.StandardCharsets.ISO_8859_1;
 import static java.util.stream.Collectors.joining;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.junit.jupiter.api.Assumptions.assumeFalse;
+import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.ObjectMapper;
@@ -278,6 +279,42 @@ class TutorialIT {
                 .contains("lot-7", "u42", "planted-name");
     }
 
+    @Test
+    @Timeout(600)
+    @Tag("long")
+    void outsidersVerifyAnswersFromTheCacheAcrossEras(@TempDir Path temp) throws Exception {
+        assumeTrue(Files.isExecutable(Path.of("/usr/sbin/nginx")), "nginx is not installed");
+        List<Integer> ports = FreePorts.reserveOn("127.0.0.1", 2);
+        String page = page("../how-to/serve-outsiders.md")
+                .replace("127.0.0.1:8080", "127.0.0.1:" + ports.get(0))
+                .replace("127.0.0.1:8700", "127.0.0.1:" + ports.get(1))
+                .replace("curl -", "curl --noproxy '*' -")
+                .replace("./pbft up ", "./pbft up --base-port " + ClusterFixture.reserveFourPorts() + " ");
+        Path dir = temp.resolve("cluster");
+        assertThat(followInCheckout(page, dir)).isEqualTo(2);
+
+        String missing = "'{\"type\":\"Get\",\"id\":\"lead\"}'";
+        run("""
+                ./pbft params set --dir acme requestTimeoutMillis=3000 --accept-risks --propose mail/era
+                for org in acme birch cedar; do
+                    ./pbft proposal approve --dir $org mail/era --accept-risks > mail/era.$org
+                done
+                ./pbft proposal submit --dir acme --accept-risks mail/era mail/era.*
+                """, dir);
+        String askTwice = "ask QUERY ERA\nask QUERY ERA\ncheck QUERY > /dev/null\n".replace("QUERY", missing);
+        String expectingFailure = functions.toString().replace("--max-age", "--outcome failed --max-age");
+        for (int era = 0; era < 2; era++) {
+            assertThat(run(expectingFailure + askTwice.replace("ERA", Integer.toString(era)), dir))
+                    .isEqualTo("422 MISS\n422 HIT\n");
+            assertThat(JSON.readTree(temp.resolve("answer.json").toFile()).has("eras"))
+                    .isEqualTo(era == 0);
+            assertThat(JSON.readTree(temp.resolve("trust.json").toFile())
+                            .at("/era/number")
+                            .asLong())
+                    .isOne();
+        }
+    }
+
     private static JsonNode callSale(String gateway, String token, Map<String, ?> operation) throws Exception {
         HttpRequest request = HttpRequest.newBuilder(URI.create("http://" + gateway + "/v1/services/sale/operations"))
                 .header("Authorization", "Bearer " + token)
@@ -356,6 +393,11 @@ class TutorialIT {
                 }
             } else if (commands.startsWith("./pbft observer ")) {
                 startServer(commands.replace(" &", ""), dir, "Replayed from entry 0");
+            } else if (commands.startsWith("./pbft gateway ")) {
+                startServer(commands, dir, "The gateway listens on");
+            } else if (commands.startsWith("/usr/sbin/nginx ")) {
+                // The workers of a root process would change to a user that cannot enter the directory.
+                startServer(commands.replace("daemon off;", "daemon off; master_process off;"), dir, "event method");
             } else {
                 String output = run(functions + commands, dir);
                 FUNCTION.matcher(commands).results().forEach(function -> functions.append(function.group()));

@@ -17,6 +17,7 @@ import io.pbft.protocol.membership.AdminResult;
 import io.pbft.protocol.membership.ApprovedChange;
 import io.pbft.protocol.membership.Feature;
 import io.pbft.protocol.membership.JarChange;
+import io.pbft.protocol.membership.OwnRights;
 import io.pbft.protocol.membership.QuotaChange;
 import io.pbft.protocol.membership.ServiceChange;
 import io.pbft.protocol.membership.SettingsChange;
@@ -546,6 +547,9 @@ final class OperationRunner {
     }
 
     private Input.Result runQuery(Effect.RunQuery query, StateView state) {
+        if (query.operation().equals(OwnRights.QUERY)) {
+            return new Input.Result(Outcome.EXECUTED, OwnRights.encode(query.permissions()));
+        }
         seq = query.seq();
         versions.useActiveJars();
         CallWork.ofThisThread().reset();

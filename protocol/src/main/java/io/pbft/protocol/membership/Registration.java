@@ -124,7 +124,7 @@ public record Registration(
         return owner;
     }
 
-    private static List<Bytes> readPrefixes(WireReader in) {
+    static List<Bytes> readPrefixes(WireReader in) {
         return in.list("prefixes", PREFIXES_MAX, Integer.BYTES + 1, () -> in.bytes("prefix", PREFIX_BYTES_MAX));
     }
 

@@ -212,6 +212,15 @@ final class Exchange {
         send(reason.status, new Answer(Answer.Kind.REJECTED, error).toJson(Payloads.Style.JSON));
     }
 
+    /** Allows a web page to send a query with a body. */
+    void sendPreflight() {
+        responseHeaders()
+                .set("Access-Control-Allow-Methods", "GET, POST")
+                .set("Access-Control-Allow-Headers", "Content-Type")
+                .set("Access-Control-Max-Age", "86400");
+        send(204, JSON, "");
+    }
+
     void send(int code, ObjectNode document) {
         String line = Payloads.toLine(document) + "\n";
         if (code == 503 && resumedAfter != null) {

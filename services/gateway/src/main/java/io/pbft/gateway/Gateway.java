@@ -14,6 +14,7 @@ import io.netty.channel.socket.SocketChannel;
 import io.netty.channel.socket.nio.NioServerSocketChannel;
 import io.netty.handler.ssl.SslHandler;
 import io.pbft.client.ClientConfig;
+import io.pbft.client.PbftClient;
 import io.pbft.protocol.Predecessor;
 import io.pbft.support.cluster.KnownEras;
 import io.pbft.transport.BufferLimit;
@@ -77,7 +78,11 @@ public final class Gateway implements AutoCloseable {
 
     private final ChannelGroup connections;
     private final Budget budget;
-    private final KeyedOperations operations;
+    private final PbftClient client;
+
+    /** A public gateway has none, because it orders nothing. */
+    private final Optional<KeyedOperations> operations;
+
     private final EraProofs eras;
     private final Routes routes;
     private final int port;
@@ -103,21 +108,36 @@ public final class Gateway implements AutoCloseable {
                 KnownEras.loadBeside(settings.configFile(), config.cluster()).configs().stream()
                         .flatMap(known -> known.era().predecessor().stream())
                         .findFirst();
-        operations = new KeyedOperations(
-                config,
-                new KeyInheritance(
-                        predecessor,
-                        settings.configFile().resolveSibling("client-" + config.clientId()),
-                        settings.earlierKeys(),
-                        settings.replacedLog()),
-                settings.data(),
-                settings.keyRetention(),
-                keysMax,
-                System::currentTimeMillis);
-        eras = new EraProofs(config, operations.client(), settings.configFile(), settings.data());
-        Monitoring monitoring = new Monitoring(operations);
+        operations = access.isPublic()
+                ? Optional.empty()
+                : Optional.of(new KeyedOperations(
+                        config,
+                        new KeyInheritance(
+                                predecessor,
+                                settings.configFile().resolveSibling("client-" + config.clientId()),
+                                settings.earlierKeys(),
+                                settings.replacedLog()),
+                        settings.data(),
+                        settings.keyRetention(),
+                        keysMax,
+                        System::currentTimeMillis));
+        client = operations
+                .map(KeyedOperations::client)
+                .orElseGet(() -> PbftClient.connectWithoutSession(
+                        config.withOutstandingMax(PublicQueries.WAITING_MAX, sentBytesMax)));
+        Optional<PublicQueries> queries = access.isPublic() ? Optional.of(loadPublicQueries(config)) : Optional.empty();
+        eras = new EraProofs(config, client, settings.configFile(), settings.data());
+        Monitoring monitoring = new Monitoring(client, operations);
         routes = new Routes(
-                access, operations, eras, monitoring, workers, new ResultMemory(CALL_BYTES), config.deadline());
+                access,
+                client,
+                operations,
+                queries,
+                eras,
+                monitoring,
+                workers,
+                new ResultMemory(CALL_BYTES),
+                config.deadline());
         loop = new MultiThreadIoEventLoopGroup(1, DaemonThreads.factory("gateway-net"), NioIoHandler.newFactory());
         connections = new DefaultChannelGroup(loop.next());
         monitoring.addGauge("connections", connections::size, "Open HTTP connections");
@@ -139,6 +159,15 @@ public final class Gateway implements AutoCloseable {
             throw new IOException(bound.cause().getMessage(), bound.cause());
         }
         port = ((InetSocketAddress) bound.channel().localAddress()).getPort();
+    }
+
+    private PublicQueries loadPublicQueries(ClientConfig config) {
+        try {
+            return PublicQueries.load(client, config.clientId());
+        } catch (RuntimeException e) {
+            client.close();
+            throw e;
+        }
     }
 
     /** Reserves file descriptors, because the gateway stops if it cannot create a file for its keys. */
@@ -172,13 +201,13 @@ public final class Gateway implements AutoCloseable {
 
     /** Returns a future that fails if the gateway can no longer store keys, its log is refused, or its client has stopped. */
     public CompletableFuture<Void> failure() {
-        return operations.failure();
+        return operations.map(KeyedOperations::failure).orElseGet(CompletableFuture::new);
     }
 
     /** Closes the client first, so that waiting requests still receive an answer. */
     @Override
     public void close() {
-        operations.close();
+        operations.ifPresentOrElse(KeyedOperations::close, client::close);
         routes.idle()
                 .completeOnTimeout(null, CLOSE_TIMEOUT.toMillis(), TimeUnit.MILLISECONDS)
                 .join();

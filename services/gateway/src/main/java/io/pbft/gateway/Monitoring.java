@@ -6,6 +6,7 @@ import io.micrometer.prometheusmetrics.PrometheusConfig;
 import io.micrometer.prometheusmetrics.PrometheusMeterRegistry;
 import io.pbft.client.PbftClient;
 import io.pbft.replica.server.admin.DroppedLogLines;
+import java.util.Optional;
 import java.util.Set;
 import java.util.function.Supplier;
 
@@ -18,15 +19,17 @@ final class Monitoring {
 
     private final PrometheusMeterRegistry registry = new PrometheusMeterRegistry(PrometheusConfig.DEFAULT);
     private final PbftClient client;
-    private final KeyedOperations operations;
+    private final Optional<KeyedOperations> keyed;
 
-    Monitoring(KeyedOperations operations) {
-        this.operations = operations;
-        client = operations.client();
+    Monitoring(PbftClient client, Optional<KeyedOperations> keyed) {
+        this.client = client;
+        this.keyed = keyed;
         addGauge("connected.replicas", this::connectedReplicas, "Replicas that the gateway is connected to");
-        addGauge("keys", operations::keyCount, "Stored idempotency keys");
-        addGauge("keys.limit", operations::keysMax, "Idempotency keys that the gateway can store");
-        addGauge("pending.keys", operations::pendingCount, "Idempotency keys whose operation has no outcome yet");
+        keyed.ifPresent(operations -> {
+            addGauge("keys", operations::keyCount, "Stored idempotency keys");
+            addGauge("keys.limit", operations::keysMax, "Idempotency keys that the gateway can store");
+            addGauge("pending.keys", operations::pendingCount, "Idempotency keys whose operation has no outcome yet");
+        });
         DroppedLogLines.register("pbft.gateway.dropped.log.lines", registry);
     }
 
@@ -54,7 +57,7 @@ final class Monitoring {
             exchange.send(200, TEXT, "live\n");
         } else if (connectedReplicas() < client.cluster().quorum().quorum()) {
             exchange.send(503, TEXT, "not ready: the gateway is not connected to a quorum of replicas\n");
-        } else if (!operations.isLogAccepted()) {
+        } else if (keyed.isPresent() && !keyed.get().isLogAccepted()) {
             exchange.send(503, TEXT, "not ready: the cluster has not accepted the gateway's log yet\n");
         } else {
             exchange.send(200, TEXT, "ready\n");

@@ -1,7 +1,13 @@
 package io.pbft.gateway;
 
 import com.fasterxml.jackson.databind.node.ObjectNode;
+import io.netty.handler.codec.http.HttpMethod;
+import io.pbft.client.Certificate;
+import io.pbft.client.OverloadedException;
+import io.pbft.client.PbftClient;
+import io.pbft.client.ReadMode;
 import io.pbft.client.Receipt;
+import io.pbft.client.Reply;
 import io.pbft.crypto.Bytes;
 import io.pbft.protocol.Place;
 import io.pbft.support.cluster.ServiceProbe;
@@ -56,7 +62,12 @@ public final class Routes {
             Answer.Kind.TIMED_OUT, "the operation is still in progress. Retry with the same Idempotency-Key");
 
     private final Access access;
-    private final KeyedOperations operations;
+    private final PbftClient client;
+
+    /** Exactly one of these two is present. Every route that can order an operation needs the first. */
+    private final Optional<KeyedOperations> keyedOperations;
+
+    private final Optional<PublicQueries> publicQueries;
     private final EraProofs eras;
     private final Monitoring monitoring;
     private final ThreadPoolExecutor workers;
@@ -67,14 +78,18 @@ public final class Routes {
 
     Routes(
             Access access,
-            KeyedOperations operations,
+            PbftClient client,
+            Optional<KeyedOperations> keyedOperations,
+            Optional<PublicQueries> publicQueries,
             EraProofs eras,
             Monitoring monitoring,
             ThreadPoolExecutor workers,
             ResultMemory results,
             Duration timeout) {
         this.access = access;
-        this.operations = operations;
+        this.client = client;
+        this.keyedOperations = keyedOperations;
+        this.publicQueries = publicQueries;
         this.eras = eras;
         this.monitoring = monitoring;
         this.workers = workers;
@@ -131,6 +146,12 @@ public final class Routes {
         if (healthCheck) {
             // A load balancer has no token and chooses its own Host header. It learns only whether the gateway works.
             Access.refuseWebPages(exchange.request.headers());
+        } else if (access.isPublic() && !rawPath.equals(Monitoring.METRICS)) {
+            access.admitAnyOrigin(exchange);
+            if (exchange.request.method().equals(HttpMethod.OPTIONS)) {
+                exchange.sendPreflight();
+                return;
+            }
         } else {
             access.check(exchange.request.headers());
         }
@@ -150,15 +171,23 @@ public final class Routes {
                     404, "expected the path /v1/services/NAME/ followed by operations, queries or events");
         }
         String service = Objects.toString(path.group(1), "");
-        Bytes prefix = parse(404, () -> Payloads.prefix(service));
+        parse(404, () -> Payloads.prefix(service));
+        String type = URLDecoder.decode(Objects.toString(path.group(3), ""), StandardCharsets.UTF_8);
+        boolean query = path.group(2).equals("queries");
         if (path.group(2).equals("events")) {
             requireMethod(exchange, "GET");
             stream(exchange, target, service);
+        } else if (query && exchange.request.method().equals(HttpMethod.GET)) {
+            queryFromUrl(exchange, target, service, type);
         } else {
-            requireMethod(exchange, "POST");
-            String type = URLDecoder.decode(Objects.toString(path.group(3), ""), StandardCharsets.UTF_8);
-            call(exchange, target, prefix, type, path.group(2).equals("queries"));
+            requireMethod(exchange, query ? new String[] {"POST", "GET"} : new String[] {"POST"});
+            call(exchange, target, service, type, query);
         }
+    }
+
+    private KeyedOperations operations() {
+        return keyedOperations.orElseThrow(() -> new RequestException(
+                403, "a public gateway serves only certified queries. Use GET /queries, or POST with certified=true"));
     }
 
     private static void requireMethod(Exchange exchange, String... methods) {
@@ -168,10 +197,52 @@ public final class Routes {
         }
     }
 
-    private void call(Exchange exchange, URI target, Bytes prefix, String type, boolean query) {
+    private void queryFromUrl(Exchange exchange, URI target, String service, String type) {
+        Map<String, String> parameters =
+                parameters(target, Map.of("request", "(?s).*", "fromEra", ERA, "encoding", "hex", "numbers", "string"));
+        String request = parameters.get("request");
+        if (request == null) {
+            throw new RequestException(400, "put the URL-encoded query into the parameter request, or use POST");
+        }
+        Bytes payload = Bytes.wrap(request.getBytes(StandardCharsets.ISO_8859_1));
+        certify(exchange, service, addType(type, payload, Payloads.prefix(service)), parameters);
+    }
+
+    private void certify(Exchange exchange, String service, Bytes payload, Map<String, String> parameters) {
+        publicQueries.ifPresent(allowed -> allowed.require(service, payload));
+        CompletableFuture<Reply> call = client.read(Payloads.prefix(service).concat(payload), ReadMode.CERTIFIED);
+        if (call.state() == Future.State.FAILED && call.exceptionNow() instanceof OverloadedException) {
+            exchange.responseHeaders().set("Retry-After", "1");
+            throw new RequestException(429, "too many queries are waiting for the cluster. Retry later");
+        }
+        after(
+                exchange,
+                Answer.outcomeOf(call).thenApply(answer -> results.hold(exchange, answer)),
+                answer -> respond(exchange, answer, parameters));
+    }
+
+    private void call(Exchange exchange, URI target, String service, String type, boolean query) {
+        Bytes prefix = Payloads.prefix(service);
         Map<String, String> parameters = parameters(
-                target, Map.of("receipt", "true|false", "fromEra", ERA, "encoding", "hex", "numbers", "string"));
+                target,
+                Map.of(
+                        "receipt",
+                        "true|false",
+                        "certified",
+                        "true|false",
+                        "fromEra",
+                        ERA,
+                        "encoding",
+                        "hex",
+                        "numbers",
+                        "string"));
         boolean ordered = !query || "true".equals(parameters.get("receipt"));
+        boolean certified = "true".equals(parameters.get("certified"));
+        if (certified && ordered) {
+            throw new RequestException(400, "certified=true applies only to /queries, and excludes receipt=true");
+        } else if (!certified) {
+            operations();
+        }
         List<String> keyHeaders = exchange.request.headers().getAll("Idempotency-Key");
         List<String> key = ordered && !keyHeaders.isEmpty() ? IdempotencyKeys.spellings(keyHeaders) : List.of();
         boolean json = isJson(exchange);
@@ -179,32 +250,38 @@ public final class Routes {
         exchange.readBody(
                 Payloads.bytesMax(prefix),
                 body -> run(exchange, () -> {
-                    Bytes payload = json ? parseJson(body, parameters.containsKey("numbers")) : body;
-                    Bytes operation = prefix.concat(type.isEmpty() ? payload : addType(type, payload, prefix));
-                    if (query && ordered) {
-                        orderQuery(exchange, key, operation, respond);
+                    Bytes payload =
+                            addType(type, json ? parseJson(body, parameters.containsKey("numbers")) : body, prefix);
+                    if (certified) {
+                        certify(exchange, service, payload, parameters);
+                    } else if (query && ordered) {
+                        orderQuery(exchange, key, prefix.concat(payload), respond);
                     } else {
-                        after(exchange, send(exchange, key, operation, ordered), respond);
+                        after(exchange, send(exchange, key, prefix.concat(payload), ordered), respond);
                     }
                 }));
     }
 
     private void respond(Exchange exchange, Answer answer, Map<String, String> parameters) {
         ObjectNode document = answer.toJson(style(parameters));
-        Optional<Receipt> receipt = answer.receipt();
-        if (receipt.isEmpty() || !"true".equals(parameters.get("receipt"))) {
-            exchange.send(answer.kind().status, document);
-            return;
+        long fromEra = fromEra(parameters);
+        CompletableFuture<ObjectNode> complete = CompletableFuture.completedFuture(document);
+        if (answer.certificate().isPresent()) {
+            Certificate certificate = answer.certificate().get();
+            document.put("certificate", certificate.encode().toByteArray());
+            complete = eras.addTo(document, fromEra, certificate.clusterId(), certificate.era());
+        } else if (answer.receipt().isPresent() && "true".equals(parameters.get("receipt"))) {
+            Receipt receipt = answer.receipt().get();
+            document.put("receipt", receipt.encode().toByteArray());
+            complete = eras.addTo(document, fromEra, receipt.clusterId(), receipt.era());
         }
-        document.put("receipt", receipt.get().encode().toByteArray());
-        after(
-                exchange,
-                eras.addTo(
-                        document,
-                        fromEra(parameters),
-                        receipt.get().clusterId(),
-                        receipt.get().era()),
-                all -> exchange.send(answer.kind().status, all));
+        boolean isPublicUrl = access.isPublic() && parameters.containsKey("request");
+        after(exchange, complete, all -> {
+            if (isPublicUrl && PublicQueries.isCacheable(answer, fromEra) && !all.has("erasError")) {
+                exchange.responseHeaders().set("Cache-Control", PublicQueries.CACHE_CONTROL);
+            }
+            exchange.send(answer.kind().status, all);
+        });
     }
 
     private static long fromEra(Map<String, String> parameters) {
@@ -222,7 +299,7 @@ public final class Routes {
     }
 
     private static Bytes addType(String type, Bytes body, Bytes prefix) {
-        Bytes payload = parse(400, () -> Payloads.withType(type, body));
+        Bytes payload = type.isEmpty() ? body : parse(400, () -> Payloads.withType(type, body));
         if (payload.size() > Payloads.bytesMax(prefix)) {
             throw new RequestException(413, "the operation has more than " + Payloads.bytesMax(prefix) + " bytes");
         }
@@ -230,12 +307,13 @@ public final class Routes {
     }
 
     private void orderQuery(Exchange exchange, List<String> key, Bytes query, Consumer<Answer> respond) {
-        Optional<CompletableFuture<Answer>> known = key.isEmpty() ? Optional.empty() : operations.find(key, query);
+        Optional<CompletableFuture<Answer>> known =
+                key.isEmpty() ? Optional.empty() : operations().find(key, query);
         if (known.isPresent()) {
             after(exchange, limitWait(exchange, known.get()), respond);
             return;
         }
-        after(exchange, Answer.refuseCommand(operations.client(), query), refusal -> {
+        after(exchange, Answer.refuseCommand(operations().client(), query), refusal -> {
             if (refusal.isEmpty()) {
                 after(exchange, send(exchange, key, query, true), respond);
             } else if (!key.isEmpty()
@@ -251,9 +329,9 @@ public final class Routes {
 
     private CompletableFuture<Answer> send(Exchange exchange, List<String> key, Bytes operation, boolean ordered) {
         return key.isEmpty()
-                ? Answer.send(operations.client(), operation, ordered)
+                ? Answer.send(operations().client(), operation, ordered)
                         .thenApply(answer -> results.hold(exchange, answer))
-                : limitWait(exchange, operations.submit(key, operation));
+                : limitWait(exchange, operations().submit(key, operation));
     }
 
     /** A key's outcome has no deadline. It retains nothing of a request that has timed out or disconnected. */
@@ -289,6 +367,7 @@ public final class Routes {
     }
 
     private void stream(Exchange exchange, URI target, String service) {
+        PbftClient reader = operations().client();
         Map<String, String> parameters =
                 parameters(target, Map.of("after", ".*", "prefix", "(?s).*", "encoding", "hex", "numbers", "string"));
         String resumed = exchange.header("Last-Event-ID");
@@ -303,14 +382,14 @@ public final class Routes {
         }
         streams.add(exchange);
         BooleanSupplier missing = () -> !reconnects && isMissing(exchange, service);
-        EventStream stream = parse(
-                400, () -> new EventStream(exchange, style(parameters), missing, operations.client(), service, prefix));
+        EventStream stream =
+                parse(400, () -> new EventStream(exchange, style(parameters), missing, reader, service, prefix));
         stream.serve(parse(400, () -> stream.subscribe(after)), timeout);
     }
 
     /** Waits only while the stream has its slot, so that closed streams cannot occupy all callback threads. */
     private boolean isMissing(Exchange exchange, String service) {
-        return ServiceProbe.isMissing(operations.client(), service, timeout)
+        return ServiceProbe.isMissing(client, service, timeout)
                 .applyToEither(exchange.finished.thenApply(done -> false), first -> first)
                 .join();
     }
