@@ -57,7 +57,7 @@ record SavedAnswer(Map<String, String> fields) {
         return pages;
     }
 
-    /** Returns the problem unless the fields are exactly those that a gateway derives from the signed bytes. */
+    /** Describes the first field that differs from the answer that a gateway derives from the signed bytes. */
     Optional<String> contradiction(Answer signed, String proofField) {
         Payloads.Style json = fields.containsKey("numbers") ? Payloads.Style.QUOTED_NUMBERS : Payloads.Style.JSON;
         Payloads.Style style = fields.containsKey("resultHex") ? Payloads.Style.HEX : json;

@@ -55,9 +55,8 @@ public final class ClientOptions {
     @Option(
             names = "--receipt-from-era",
             paramLabel = "ERA",
-            description =
-                    "Make the receipt or certificate verifiable with a cluster.json of this era, by saving the changes since"
-                            + " then in FILE.eras (default: the era of the local cluster.json).")
+            description = "Make the receipt or certificate verifiable with a cluster.json of this era, by saving the"
+                    + " changes since then in FILE.eras (default: the era of the local cluster.json).")
     private Optional<Long> receiptFromEra = Optional.empty();
 
     @Option(names = "--json", description = "Print one JSON document.")

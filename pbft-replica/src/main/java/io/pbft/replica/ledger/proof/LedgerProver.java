@@ -137,8 +137,9 @@ public final class LedgerProver {
         if (others > 0) {
             confirmDisclosure.accept("The proof also discloses " + others
                     + (others == 1 ? " other entry" : " other entries")
-                    + " of the state, which can belong to any client or service. If its recipient may not read the whole"
-                    + " state, use a certified read instead: pbft get or pbft call --query, with --certificate FILE.");
+                    + " of the state, which can belong to any client or service. If its recipient may not read"
+                    + " the whole state, use a certified read instead: pbft get or pbft call --query, with"
+                    + " --certificate FILE.");
         }
         return out -> {
             ProofFile.writeContent(proof, out);
