@@ -39,7 +39,6 @@ public final class AnswerVectors {
     private static final String VALID = "";
     private static final String BAD_SIGNATURE = "signature of replica";
     private static final String STAYS_IN_ERA_1 = "configuration is from era 1";
-    private static final Consumer<ExampleAnswer> CORRECT = _ -> {};
 
     private final ObjectNode document = Json.object().put("nowMillis", NOW_MILLIS);
     private final ObjectNode trusts = document.putObject("trusts");
@@ -86,7 +85,7 @@ public final class AnswerVectors {
     }
 
     private void forgedFields() {
-        add("correct", VALID, CORRECT);
+        add("correct", VALID, _ -> {});
         ExampleAnswer correct = new ExampleAnswer(isCertificate, eras.getFirst());
         int result = 146 + correct.operation.size();
         int trees = result + 4 + correct.result.size();
@@ -188,18 +187,18 @@ public final class AnswerVectors {
     }
 
     private void questions() {
-        add("other-request", "different request", CORRECT);
+        add("other-request", "different request", _ -> {});
         last().put("request", ExampleAnswer.REQUEST + "\n");
-        add("other-service", "different service", CORRECT);
+        add("other-service", "different service", _ -> {});
         last().put("service", "ban");
-        add("unnamed-service-expected", "different service", CORRECT);
+        add("unnamed-service-expected", "different service", _ -> {});
         last().put("service", "");
         add("unnamed-service", VALID, answer -> answer.operation = Service.withoutPrefix(answer.operation));
         last().put("service", "");
         add("administrator", "different service", answer -> answer.client = Administrators.FIRST_ID);
-        add("expected-client", VALID, CORRECT);
+        add("expected-client", VALID, _ -> {});
         last().put("client", ExampleAnswer.CLIENT);
-        add("other-client", "different client", CORRECT);
+        add("other-client", "different client", _ -> {});
         last().put("client", 0);
         add("binary-result", VALID, answer -> answer.result = Bytes.fromHex("00ff"));
         add("empty-result", VALID, answer -> answer.result = Bytes.EMPTY);
@@ -210,7 +209,7 @@ public final class AnswerVectors {
         add("failed", "outcome is FAILED", failure);
         add("failed-as-expected", VALID, failure);
         last().put("outcome", "failed");
-        add("executed-but-failure-expected", "outcome is EXECUTED", CORRECT);
+        add("executed-but-failure-expected", "outcome is EXECUTED", _ -> {});
         last().put("outcome", "failed");
         for (Outcome outcome : Outcome.values()) {
             if (outcome != Outcome.EXECUTED && outcome != Outcome.FAILED) {
