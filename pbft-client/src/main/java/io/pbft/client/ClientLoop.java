@@ -496,15 +496,19 @@ final class ClientLoop implements Network.Listener, Following.SubscriptionContro
         }
     }
 
-    /** A certified read needs no session, and must not cause a probe, because the probe is ordered and enters the ledger. */
     private void renewIdleSession(boolean wasIdle) {
         isSessionDue |= wasIdle && clock.nanoTime() - idleSinceNanos > SESSION_IDLE_NANOS_MAX;
-        if (isSessionDue && !bufferedCalls.stream().allMatch(Input.CertifiedRead.class::isInstance)) {
+        if (isSessionDue && bufferedCalls.stream().anyMatch(ClientLoop::mayBeOrdered)) {
             isSessionDue = false;
             if (core.report().pending() == 0) {
                 stepCore(nextSession());
             }
         }
+    }
+
+    /** Any other call needs no session, and must not cause a probe, because the probe is ordered and enters the ledger. */
+    private static boolean mayBeOrdered(Input call) {
+        return call instanceof Input.Read read ? read.mayBeOrdered() : !(call instanceof Input.CertifiedRead);
     }
 
     private Input.SessionStarted nextSession() {

@@ -1,5 +1,6 @@
 package io.pbft.client;
 
+import io.pbft.client.runtime.ClientClock;
 import io.pbft.client.runtime.Network;
 import io.pbft.client.runtime.TickTimer;
 import io.pbft.client.testing.TestCluster;
@@ -17,6 +18,8 @@ import io.pbft.protocol.message.client.Reply;
 import io.pbft.protocol.message.client.ReplyFetch;
 import io.pbft.protocol.message.client.Request;
 import io.pbft.protocol.proof.EraProofChain;
+import java.security.SecureRandom;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
@@ -27,6 +30,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.ScheduledExecutorService;
+import java.util.concurrent.atomic.AtomicLong;
 
 /**
  * Simulates in-process replicas that always agree. The first copy of a request is executed, and every copy is answered.
@@ -42,7 +46,11 @@ final class FakeNetwork implements Network {
     private static final long ASKS = 1L << 40;
 
     private final SingleThreadExecutor executor = new SingleThreadExecutor();
-    private final TickTimer tickTimer = new TickTimer(executor);
+    private final AtomicLong skippedNanos = new AtomicLong();
+    private final TickTimer tickTimer = new TickTimer(
+            executor,
+            new ClientClock(
+                    () -> System.nanoTime() + skippedNanos.get(), System::currentTimeMillis, new SecureRandom()));
     final List<Bytes> requestFrames = new CopyOnWriteArrayList<>();
     final List<Bytes> soleRequestFrames = new CopyOnWriteArrayList<>();
     final List<Request> requests = new CopyOnWriteArrayList<>();
@@ -91,6 +99,12 @@ final class FakeNetwork implements Network {
 
     void awaitTicks(int count) throws InterruptedException {
         executor.awaitTicks(count);
+    }
+
+    /** Advances the client's monotonic clock between two of its tasks. */
+    void skip(Duration pause) {
+        CompletableFuture.runAsync(() -> skippedNanos.addAndGet(pause.toNanos()), executor)
+                .join();
     }
 
     void holdTicks() {

@@ -104,6 +104,20 @@ class PbftClientTest {
         }
     }
 
+    /** An idle gateway repeats such a read forever, and the probe of each new session would enter the ledger. */
+    @Test
+    void readThatIsNeverOrderedLeavesANewSessionToTheNextOperation() {
+        try (PbftClient client = PbftClient.connect(config, network)) {
+            client.call(OP);
+            long epoch = client.report().join().epoch();
+            network.skip(Duration.ofMinutes(1));
+            client.readWithoutOrdering(OP, Duration.ofMinutes(1)).join();
+            assertThat(client.report().join().epoch()).isEqualTo(epoch);
+            client.call(OP);
+            assertThat(client.report().join().epoch()).isGreaterThan(epoch);
+        }
+    }
+
     @Test
     void concurrentCallsShareSignatures() throws Exception {
         int threads = 16;
