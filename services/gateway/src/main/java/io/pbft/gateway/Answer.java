@@ -119,7 +119,7 @@ public record Answer(Kind kind, String error, Optional<Reply> reply) {
     }
 
     public Optional<String> code() {
-        return kind == Kind.FAILED || kind == Kind.REJECTED ? Rejection.codeOf(error) : Optional.empty();
+        return Rejection.codeOf(error);
     }
 
     /** Returns whether the operation has changed nothing and can succeed later, so that its idempotency key stays unused. */

@@ -9,6 +9,7 @@ import io.pbft.client.Receipt;
 import io.pbft.client.Reply;
 import io.pbft.crypto.Bytes;
 import io.pbft.crypto.Digest;
+import io.pbft.protocol.message.client.LogBinding;
 import io.pbft.protocol.message.client.Request;
 import io.pbft.protocol.wire.WireReader;
 import io.pbft.protocol.wire.WireWriter;
@@ -110,7 +111,10 @@ public final class KeyedOperations implements AutoCloseable {
                                 ? Answer.of(failure)
                                 : Answer.of(
                                         Objects.requireNonNull(reply).receipt().orElseThrow());
-                answer.complete(onCompleted(this, outcome));
+                Answer logged = onCompleted(this, outcome);
+                // A rejection would claim that the key is unused, but the bound log may have executed it.
+                boolean isWrongLog = logged.code().equals(Optional.of(LogBinding.WRONG_LOG_CODE));
+                answer.complete(isWrongLog ? new Answer(Answer.Kind.TIMED_OUT, logged.error()) : logged);
             } catch (RuntimeException | Error e) {
                 // The next request would let the replicas discard an outcome that is not in the log.
                 abort(e);

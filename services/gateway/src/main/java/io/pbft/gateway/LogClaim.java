@@ -93,6 +93,8 @@ final class LogClaim {
                 if (other.isPresent()) {
                     await(client.submit(other.get().encode(), DEADLINE));
                     LOG.info("Bound client {} to the log in {}", clientId, directory);
+                    name.ifPresent(
+                            old -> LOG.warn("Replaced the log {}. Retries of its requests execute again here", old));
                     accepted = true;
                 }
             } catch (ClosedException e) {
@@ -127,6 +129,7 @@ final class LogClaim {
         return CliException.usage("cannot use the idempotency keys in " + directory + ", because client " + client
                 + " is bound to the log " + bound + " of a different gateway, whose retries would execute again here."
                 + " Name that gateway's directory with --data, or give this gateway its own client. If that directory"
-                + " is lost or obsolete, start once with --replace-log " + bound);
+                + " is lost or obsolete, wait until its callers stop retrying, and start once with --replace-log "
+                + bound);
     }
 }

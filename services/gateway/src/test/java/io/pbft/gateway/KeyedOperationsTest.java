@@ -133,7 +133,7 @@ class KeyedOperationsTest extends GatewayFixture {
     }
 
     @ParameterizedTest
-    @CsvSource({"SUSPENDED_BY_REPAIR, 503", "INDEX_BUILDING, 422"})
+    @CsvSource({"SUSPENDED_BY_REPAIR, 503", "INDEX_BUILDING, 422", "WRONG_LOG, 504"})
     void temporaryRejectionReleasesItsKey(String code, int status) {
         String name = '"' + code + '"';
         try (KeyedOperations keys = openKeys(client(), data, PATIENT, 10, () -> 0)) {
