@@ -20,6 +20,7 @@ import io.pbft.crypto.PublicKey;
 import io.pbft.gateway.Answer;
 import io.pbft.gateway.KeyInheritance;
 import io.pbft.gateway.KeyedOperations;
+import io.pbft.gateway.SegmentLog;
 import io.pbft.protocol.ClusterConfig;
 import io.pbft.protocol.ProtocolParameters;
 import io.pbft.protocol.Rights;
@@ -28,6 +29,7 @@ import io.pbft.protocol.kv.KvResult;
 import io.pbft.protocol.membership.FeatureLevel;
 import io.pbft.protocol.message.client.LogBinding;
 import io.pbft.protocol.message.client.Request;
+import io.pbft.protocol.wire.WireWriter;
 import io.pbft.replica.kv.KvStateMachine;
 import io.pbft.replica.server.NewCluster;
 import io.pbft.replica.service.Services;
@@ -41,6 +43,7 @@ import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.function.LongSupplier;
+import java.util.stream.LongStream;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeAll;
@@ -67,7 +70,7 @@ class LogBindingTest {
     @BeforeAll
     static void startCluster() {
         NewCluster.local(4)
-                .withClients(8)
+                .withClients(9)
                 .withParameters(ProtocolParameters.builder().ledger(1).build())
                 .in(dir);
         start(REPLICAS, dir);
@@ -276,6 +279,37 @@ class LogBindingTest {
         assertThat(increment(client(2), "unanswered")).isEqualTo(1);
         assertThat(send(returned, "unanswered")).isEqualTo(Answer.Kind.EXECUTED);
         assertThat(increment(client(2), "unanswered")).isEqualTo(3);
+    }
+
+    /** Writes a log as release 0.10.0 does: without an ID, and with an unanswered request whose number names no log. */
+    private void writeOldLog(ClientConfig client, String key) throws IOException {
+        WireWriter record = new WireWriter();
+        record.u8(1);
+        LongStream.of(System.currentTimeMillis() << 20, 1, 1, -1, 1).forEach(record::i64);
+        record.bytes(increment(key));
+        record.i64(1);
+        record.digest(Digest.of(Bytes.utf8(key)));
+        record.digest(Digest.of(increment(key)));
+        record.i64(1);
+        Digest owner = KeyInheritance.owner(client.cluster().clusterId(), client.clientId());
+        Path directory = Files.createDirectory(root.resolve(key));
+        try (SegmentLog log = new SegmentLog(directory, () -> owner, PATIENT, () -> 0, (_, _) -> {})) {
+            log.append(record.toBytes());
+            log.sync().join();
+        }
+    }
+
+    @Test
+    void oldLogResendsItsUnansweredRequestUnlessADifferentLogIsBound() throws IOException {
+        writeOldLog(client(8), "upgraded");
+        KeyedOperations upgraded = open(client(8), "upgraded");
+        assertThat(send(upgraded, "upgraded")).isEqualTo(Answer.Kind.EXECUTED);
+        assertThat(increment(client(8), "upgraded")).isEqualTo(2);
+
+        writeOldLog(client(8), "late");
+        LogBinding bound = awaitBinding(upgraded);
+        assertRefused(open(client(8), "late"), bound);
+        assertThat(increment(client(8), "late")).isEqualTo(1);
     }
 
     @Test
