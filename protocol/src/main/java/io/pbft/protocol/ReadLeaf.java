@@ -7,7 +7,7 @@ import org.jetbrains.annotations.ApiStatus;
  * The answer to a certified read, as a leaf of the Merkle tree whose root a replica signs. It has no sequence number, so
  * replicas in different states produce the same leaf if their results are equal.
  *
- * @param nonceHigh the first half of a random nonce, which keeps the holder of a neighbouring leaf from guessing this one
+ * @param nonceHigh the first half of a random nonce, which keeps the holder of a neighbouring leaf from guessing this leaf
  * @param timeMillis the time that the client chose
  * @param operation the digest of the query's bytes
  * @param result the digest of the result's bytes

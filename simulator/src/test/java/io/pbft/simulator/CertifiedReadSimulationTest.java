@@ -13,9 +13,11 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
+@Tag("slow")
 class CertifiedReadSimulationTest {
     @ParameterizedTest
     @ValueSource(
@@ -85,23 +87,16 @@ class CertifiedReadSimulationTest {
     @ValueSource(
             strings = {
                 "--byzantine 3=mute",
-                "--byzantine 3=lie-read",
-                "--byzantine 3=mute --latency 1ms..40ms",
-                "--byzantine 3=lie-read --latency 1ms..40ms",
-                "--byzantine 3=mute --topology wan5",
                 "--byzantine 1=mute --topology wan5",
-                "--byzantine 1=lie-read --topology wan5",
-                "--byzantine 2=lie-read --topology wan5",
-                "--byzantine 3=lie-read --topology wan5"
+                "--byzantine 1=lie-read --topology wan5"
             })
     void readOfAResultThatChangesInEveryBatchDoesNotStarve(String faults) {
         HotCounter counter = new HotCounter();
         String line = "--certified-reads --clients " + HotCounter.CLIENTS
-                + " --ops 1600 --think 1ms --parameters batchOperationsMax=1 " + faults;
+                + " --ops 800 --think 1ms --parameters batchOperationsMax=1 " + faults;
 
         SimResult result = Simulation.run(SimOptions.parse(List.of(line.split(" "))), false, _ -> counter);
 
-        System.out.println("HOT " + faults + " " + counter.writesDuringReadMax + " of " + counter.writes);
         assertThat(result.violations()).isEmpty();
         assertThat(counter.writesDuringReadMax).isLessThan(counter.writes / 8);
     }

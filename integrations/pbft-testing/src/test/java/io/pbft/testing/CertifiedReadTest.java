@@ -29,7 +29,7 @@ import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
-/** Runs certified reads on real replicas. One backup is stopped, so every certificate needs all the others. */
+/** Runs certified reads on real replicas. One backup is stopped, so every certificate needs all running replicas. */
 @Tag("slow")
 class CertifiedReadTest {
     public static final class Counter extends TypedService {

@@ -151,7 +151,7 @@ final class CertifiedReads {
                 .toList()) {
             Attempt next = isRecent(due) ? due : new Attempt(due.call, (due.nonce + 1) & Long.MAX_VALUE, wallMillis);
             next.round = due.round + 1;
-            // Replicas at different distances may never be asked in the same state, but they all pass through the same
+            // Replicas at different distances may never receive the request in the same state, but they all pass through the same
             // states.
             boolean differed = due.answered.cardinality() >= replicas.quorum().quorum();
             next.repeats = differed ? Math.clamp(4L * due.repeats, 4, Certification.REPEATS_MAX) : due.repeats;

@@ -57,7 +57,7 @@ public final class ReadHandler {
             // The client would count replies from two eras and could miss decisions of the later era.
             state.countIgnored(IgnoreReason.READ_ACROSS_ERA_BOUNDARY);
         } else if (!isTimely(request)) {
-            // Before its first tick, the replica cannot tell whose clock is wrong.
+            // Before its first tick, the replica has no time, and a refusal would blame the client's clock.
             if (state.wallMillis() > 0) {
                 out.add(new Effect.Send(client, Refusal.ofCertifiedRead(request.nonce())));
             }
