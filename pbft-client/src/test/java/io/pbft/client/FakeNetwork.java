@@ -14,6 +14,7 @@ import io.pbft.protocol.message.Message;
 import io.pbft.protocol.message.Signed;
 import io.pbft.protocol.message.client.ReadReply;
 import io.pbft.protocol.message.client.ReadRequest;
+import io.pbft.protocol.message.client.Refusal;
 import io.pbft.protocol.message.client.Reply;
 import io.pbft.protocol.message.client.ReplyFetch;
 import io.pbft.protocol.message.client.Request;
@@ -136,6 +137,10 @@ final class FakeNetwork implements Network {
         listener.onConnection(replica, true);
     }
 
+    void announceEarlierRelease(int replica) {
+        listener.onCertificationAnnounced(replica, false);
+    }
+
     void connect(int replica, long announcedEra) {
         listener.onEraAnnounced(replica, announcedEra);
         listener.onConnection(replica, true);
@@ -226,6 +231,11 @@ final class FakeNetwork implements Network {
     }
 
     private void onRead(int replica, ReadRequest read) {
+        if (read.certification().isPresent()) {
+            // These replicas' clocks are stuck at TestCluster.TIME.
+            listener.onFrame(replica, Bytes.wrap(Codec.encode(Refusal.ofCertifiedRead(read.nonce()))));
+            return;
+        }
         Bytes result = liar[replica] ? Bytes.utf8("a lie") : TestCluster.reverse(read.operation());
         ReadReply reply = new ReadReply(
                 read.nonce(),

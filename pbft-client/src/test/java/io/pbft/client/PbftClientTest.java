@@ -72,6 +72,20 @@ class PbftClientTest {
         assertThat(network.isClosed()).isTrue();
     }
 
+    @Test
+    void certifiedReadNamesAWrongClockOrEarlierReleasesAsItsCause() {
+        try (PbftClient client = PbftClient.connect(config, network)) {
+            assertThatThrownBy(() -> client.query(OP, ReadMode.CERTIFIED))
+                    .isInstanceOf(ReadTimeoutException.class)
+                    .hasMessageContaining("this machine's clock");
+
+            network.announceEarlierRelease(0);
+            network.announceEarlierRelease(1);
+            client.status().join();
+            assertThatThrownBy(() -> client.query(OP, ReadMode.CERTIFIED)).hasMessageContaining("Upgrade the replicas");
+        }
+    }
+
     /** A call that is cancelled just after closing has started must not count as an unknown outcome. */
     @Test
     void closeDoesNotCountCancelledCallsAsUnknown() throws Exception {

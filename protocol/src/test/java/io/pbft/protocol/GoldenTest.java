@@ -109,6 +109,12 @@ class GoldenTest {
         assertThat(Codec.encode(Batch.NULL)).isEqualTo(new byte[12]);
     }
 
+    private static Reply certified(Reply reply) {
+        ReplyRoot root = reply.root().statement();
+        ReplyRoot ofReads = new ReplyRoot(root.view(), root.root(), root.leaves(), root.replica(), true);
+        return new Reply(new Signed<>(ofReads, reply.root().signature()), reply.items());
+    }
+
     static Message message(MessageType type) {
         return switch (type) {
             case REQUEST -> request();
@@ -127,11 +133,7 @@ class GoldenTest {
             case PROPOSAL -> new ProposedBatch(signed(new PrePrepare(5, 0x102, digest(0xaa), 1), 1), batch());
             case REPLY -> reply();
             case READ_ROOT -> signed(new ReplyRoot(5, digest(0xcc), 100, 2, true), 11);
-            case CERTIFIED_REPLY -> {
-                ReplyRoot root = reply().root().statement();
-                ReplyRoot ofReads = new ReplyRoot(root.view(), root.root(), root.leaves(), root.replica(), true);
-                yield new Reply(new Signed<>(ofReads, reply().root().signature()), reply().items());
-            }
+            case CERTIFIED_REPLY -> certified(reply());
             case REPLY_FETCH -> new ReplyFetch(0x0123456789abcdefL, 7);
             case REFUSAL -> new Refusal(0x0123456789abcdefL, 7, Refusal.Reason.SESSION_EXPIRED);
             case READ_REQUEST -> new ReadRequest(-2, true, false, Bytes.utf8("get k"));

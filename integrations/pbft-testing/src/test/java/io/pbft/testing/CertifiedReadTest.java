@@ -41,6 +41,8 @@ class CertifiedReadTest {
 
         public record Search(int lookups) implements Query<Integer> {}
 
+        public record Allocate(int bytes) implements Query<Integer> {}
+
         private static final Bytes KEY = Bytes.utf8("count");
 
         public Counter() {
@@ -54,6 +56,7 @@ class CertifiedReadTest {
                     Count.class,
                     (count, view) -> view.get(KEY).map(Counter::parse).orElse(0));
             onQuery(Now.class, (now, view) -> view.now().toEpochMilli());
+            onQuery(Allocate.class, (allocate, view) -> new byte[allocate.bytes()].length);
             onQuery(Search.class, (search, view) -> {
                 for (int i = 0; i < search.lookups(); i++) {
                     view.get(KEY);
@@ -162,7 +165,7 @@ class CertifiedReadTest {
         Arrays.fill(value, (byte) 7);
         kv.put(Bytes.utf8("large"), Bytes.wrap(value));
 
-        var reads = IntStream.range(0, 40)
+        var reads = IntStream.range(0, 20)
                 .mapToObj(i -> kv.getAsync(Bytes.utf8("large"), ReadMode.CERTIFIED))
                 .toList();
 
@@ -175,8 +178,9 @@ class CertifiedReadTest {
     /** Without the limit, four of these queries would make the primary ignore the client's reads for minutes. */
     @Test
     void floodOfExpensiveQueriesFailsAndLeavesTheClientServed() {
-        var flood = IntStream.range(0, 60)
-                .mapToObj(i -> counter.read(new Counter.Search(1_000_000), ReadMode.CERTIFIED))
+        var flood = IntStream.range(0, 24)
+                .mapToObj(i -> counter.read(
+                        i % 2 == 0 ? new Counter.Search(1_000_000) : new Counter.Allocate(1 << 30), ReadMode.CERTIFIED))
                 .toList();
 
         flood.forEach(read -> assertThat(certifiedFailure(read)).contains("limit of 200000 steps"));

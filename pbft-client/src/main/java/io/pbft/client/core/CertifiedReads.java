@@ -10,12 +10,11 @@ import io.pbft.protocol.ReplyRoot;
 import io.pbft.protocol.message.client.ReadRequest;
 import io.pbft.protocol.message.client.ReadRequest.Certification;
 import io.pbft.protocol.message.client.Reply;
+import java.util.ArrayDeque;
 import java.util.BitSet;
-import java.util.LinkedHashMap;
+import java.util.Deque;
 import java.util.List;
 import java.util.Map;
-import java.util.Objects;
-import java.util.SequencedMap;
 import java.util.TreeMap;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
@@ -32,13 +31,15 @@ final class CertifiedReads {
     /** The number of times that the pause between two rounds doubles. */
     private static final int DOUBLINGS_MAX = 6;
 
+    private record SignedLeaf(ReplyLeaf leaf, Attestation attestation) {}
+
     /** One nonce and time of a call, which replicas sign in any number of rounds. */
     private static final class Attempt {
         final Input.CertifiedRead call;
         final long nonce;
         final long timeMillis;
         final Digest operation;
-        final Map<Integer, SequencedMap<ReplyLeaf, Attestation>> signaturesByReplica = new TreeMap<>();
+        final Map<Integer, Deque<SignedLeaf>> signaturesByReplica = new TreeMap<>();
         final BitSet refused = new BitSet();
 
         /** The replicas that have answered since the current round started. */
@@ -151,7 +152,8 @@ final class CertifiedReads {
                 .toList()) {
             Attempt next = isRecent(due) ? due : new Attempt(due.call, (due.nonce + 1) & Long.MAX_VALUE, wallMillis);
             next.round = due.round + 1;
-            // Replicas at different distances may never receive the request in the same state, but they all pass through the same
+            // Replicas at different distances may never receive the request in the same state, but they all pass
+            // through the same
             // states.
             boolean differed = due.answered.cardinality() >= replicas.quorum().quorum();
             next.repeats = differed ? Math.clamp(4L * due.repeats, 4, Certification.REPEATS_MAX) : due.repeats;
@@ -193,16 +195,19 @@ final class CertifiedReads {
     }
 
     private void onAnswer(Attempt attempt, Reply.Item item, Attestation signature, long tick, Effects out) {
-        var own = attempt.signaturesByReplica.computeIfAbsent(signature.replica(), _ -> new LinkedHashMap<>());
-        own.putLast(item.leaf(), signature);
+        var own = attempt.signaturesByReplica.computeIfAbsent(signature.replica(), _ -> new ArrayDeque<>());
+        own.removeIf(signed -> signed.leaf().equals(item.leaf()));
+        own.add(new SignedLeaf(item.leaf(), signature));
         if (own.size() > SIGNATURES_MAX) {
-            own.pollFirstEntry();
+            own.remove();
         }
         attempt.answered.set(signature.replica());
         int quorum = replicas.quorum().quorum();
         List<Attestation> matching = attempt.signaturesByReplica.values().stream()
-                .map(signatures -> signatures.get(item.leaf()))
-                .filter(Objects::nonNull)
+                .flatMap(signatures -> signatures.stream()
+                        .filter(each -> each.leaf().equals(item.leaf()))
+                        .limit(1))
+                .map(SignedLeaf::attestation)
                 .limit(quorum)
                 .toList();
         if (matching.size() == quorum && item.result().isPresent()) {
@@ -233,7 +238,7 @@ final class CertifiedReads {
         byTicket.values().forEach(attempt -> send(attempt, replica, out));
     }
 
-    /** Restarts all reads in flight. A change of era needs this, because the signatures of a certificate must belong to one era. */
+    /** Restarts all reads in flight. A new era needs this, because all signatures of a certificate belong to one era. */
     void requeue() {
         byTicket.forEach((ticket, attempt) -> queue.put(ticket, attempt.call));
         byTicket.clear();

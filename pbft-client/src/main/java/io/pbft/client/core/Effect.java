@@ -39,7 +39,7 @@ public sealed interface Effect {
     /** Completes a read that has enough matching replies. */
     record CompleteRead(long ticket, AgreedRead reply) implements Effect {}
 
-    /** Completes a certified read. The attestations are those of a quorum, and the leaf encodes a {@link io.pbft.protocol.ReadLeaf}. */
+    /** Completes a certified read with the attestations of a quorum. The leaf encodes a {@link io.pbft.protocol.ReadLeaf}. */
     record CompleteCertifiedRead(long ticket, AgreedReply reply) implements Effect {}
 
     /**

@@ -63,7 +63,8 @@ final class CertifiedReadCheck {
                         Check.RECEIPTS,
                         "a quorum certified \"" + certificate.result() + "\" for `" + read
                                 + "`, which matches no state from sequence number " + minSeq
-                                + " on, although that number was acknowledged before the certificate's time, less twice the skew");
+                                + " on, although that number was acknowledged before the certificate's time,"
+                                + " less twice the skew");
             }
         });
     }

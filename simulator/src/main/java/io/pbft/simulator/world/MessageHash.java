@@ -79,18 +79,7 @@ public final class MessageHash {
             case Reply(var root, var items) -> mix(type, fold(of(root.statement()), items, MessageHash::addItem));
             case ReplyFetch(long epoch, long number) -> mix(type, epoch, number);
             case Refusal(long epoch, long number, var reason) -> mix(type, epoch, number, reason.code());
-            case ReadRequest(
-                    long nonce,
-                    boolean upToDate,
-                    boolean fullResult,
-                    var operation,
-                    long era,
-                    var certified) ->
-                addDetail(
-                        mix(type, nonce, bits(upToDate, fullResult), of(operation)),
-                        certified
-                                .map(read -> mix(read.nonceLow(), read.timeMillis(), read.repeats()))
-                                .orElse(era));
+            case ReadRequest read -> hashRead(type, read);
             case ReadReply(long nonce, long seq, long time, var outcome, var digest, var result) ->
                 mix(type, mix(nonce, seq, time, outcome.code()), digest.prefix(), bit(result.isPresent()));
             case Status(
@@ -181,6 +170,14 @@ public final class MessageHash {
 
     private long addStatements(long head, List<? extends Signed<?>> statements) {
         return fold(head, statements, (key, signed) -> mix(key, of(signed.statement())));
+    }
+
+    private long hashRead(long type, ReadRequest read) {
+        long key = addDetail(
+                mix(type, read.nonce(), bits(read.upToDate(), read.fullResult()), of(read.operation())), read.era());
+        return read.certification()
+                .map(more -> mix(key, more.nonceLow(), more.timeMillis(), more.repeats()))
+                .orElse(key);
     }
 
     private static long addItem(long key, Reply.Item item) {
