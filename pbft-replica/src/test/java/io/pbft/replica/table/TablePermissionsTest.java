@@ -167,6 +167,21 @@ class TablePermissionsTest {
     }
 
     @Test
+    void boundCannotFindTheKeyOfAForeignRow() {
+        ORDERS.insert(state, new Payment(new Id("east", 1), "west", 1));
+        Payment own = new Payment(new Id("west", 1), "west", 1);
+        ORDERS.insert(state, own);
+        Range<Payment> range = ORDERS.rowsBy(BY_PAYEE, "west");
+
+        for (Range<Payment> probe : List.of(range.from("e"), range.from("f"), range.until("e"), range.through("e"))) {
+            assertThat(answer(8, "orders#west#", probe::list)).startsWith("[NOT_PERMITTED]");
+        }
+        assertThat(answer(8, "orders#west#", range.from("west").through("west")::list))
+                .isEqualTo(List.of(own).toString());
+        assertThat(answer(7, "orders#west#", range.until("e")::list)).isEqualTo("[]");
+    }
+
+    @Test
     void cursorOfALevel7JarContinuesAtLevel8() {
         Stream.of(1, 2, 3).forEach(number -> ORDERS.insert(state, payment("west", number)));
         for (Range<Payment> range : List.of(ORDERS.rows(), ORDERS.rowsBy(BY_PAYEE), ORDERS.rowsBy(NEWEST, "west"))) {

@@ -107,16 +107,19 @@ public final class Range<V> {
      */
     private void requirePermitted(StateView guarded, Index<V> used, Bytes cursor) {
         Bytes leading = prefix.view(table.layout.entriesOf(used.name).size(), prefix.size());
+        int indexPartsLeft = used.keyType.parts().size() - PartType.count(leading.toUtf8());
         guarded.get(
-                PartType.count(leading.toUtf8()) > used.keyType.parts().size()
+                indexPartsLeft < 0
                         ? table.layout.rowOf(used, prefix)
                         : table.layout
                                 .rows()
                                 .concat(used.keyType.descending() > 0 ? PartType.restore(leading) : leading));
-        if (!cursor.isEmpty()) {
-            // A real cursor names a row that the client has read. A chosen one could search for the key of a foreign
-            // row.
-            guarded.get(table.layout.rowOf(used, prefix.concat(cursor)));
+        // A chosen cursor or bound that continues into the row's key could search for the key of a foreign row.
+        for (Bytes position : List.of(cursor, start, end)) {
+            int parts = PartType.count(position.toUtf8());
+            if (parts > 0 && parts > indexPartsLeft) {
+                guarded.get(table.layout.rowOf(used, prefix.concat(position)));
+            }
         }
     }
 
