@@ -6,6 +6,8 @@ import static io.pbft.protocol.membership.Registration.PREFIX_BYTES_MAX;
 import static io.pbft.protocol.membership.Registration.RECORD_BYTES_MAX;
 
 import io.pbft.crypto.Bytes;
+import io.pbft.protocol.membership.Registration;
+import io.pbft.protocol.service.rules.FormatMeter;
 import java.util.AbstractList;
 import java.util.List;
 import java.util.regex.Pattern;
@@ -68,12 +70,26 @@ public record Rights(boolean readOnly, List<Bytes> prefixes) {
      *     record's name has at most 255 bytes, and needs level 8 unless it consists of up to 128 ASCII characters
      */
     public Rights withOperations(List<String> operations) {
+        // A pinned jar keeps the results of its level, so it accepts only the names of that level.
+        FormatMeter.Call jar = FormatMeter.get();
+        return withOperationsOfLevel(operations, jar == null ? Integer.MAX_VALUE : jar.level());
+    }
+
+    /** Internal. Like {@link #withOperations}, for names that a cluster may have accepted after the running jar. */
+    @ApiStatus.Internal
+    @SuppressWarnings("exports")
+    public Rights withStoredOperations(List<String> operations) {
+        return withOperationsOfLevel(operations, Integer.MAX_VALUE);
+    }
+
+    private Rights withOperationsOfLevel(List<String> operations, int level) {
         if (operations.isEmpty() || operations.size() > OPERATIONS_MAX) {
             throw new IllegalArgumentException(operations.size() + " operations: expected 1 to " + OPERATIONS_MAX);
         }
         for (String name : operations) {
             if (!OPERATION.matcher(name).matches()
-                    || Bytes.utf8(name).size() > name.indexOf('/') + 1 + RECORD_BYTES_MAX) {
+                    || Bytes.utf8(name).size() > name.indexOf('/') + 1 + RECORD_BYTES_MAX
+                    || Registration.featureLevelOf(name) > level) {
                 throw new IllegalArgumentException(
                         "expected an operation in the form SERVICE/RECORD, such as certs/Revoke," + " found \""
                                 + name.replaceAll("[^ -~]", "?") + "\"");

@@ -303,6 +303,33 @@ class PermissionsTest {
                 .contains(result);
     }
 
+    @ParameterizedTest
+    @CsvSource({"7, expected an operation in the form", "8, accepted"})
+    void jarBuildsALimitWithAnyNameFromLevel8On(int level, String result) {
+        Host host = new Host(8, named("app", jarOfLevel(level, new Plain() {
+            @Override
+            public Bytes apply(Operation operation, State state) {
+                only(operation.payload().toUtf8());
+                return Bytes.utf8("accepted");
+            }
+        })));
+
+        for (String name : List.of("certs/Pr\u00fcfen", "certs/" + "A".repeat(129))) {
+            assertThat(host.call(Rights.ALL, Service.prefix("app").concat(Bytes.utf8(name))))
+                    .contains(result);
+        }
+    }
+
+    @Test
+    void timerOfALevel7JarKeepsALimitWithAnyName() {
+        Host host = new Host(8, named("certs", jarOfLevel(7, Timers.over(new Certs().create()))));
+        Rights rights = only("certs/Pr\u00fcfen");
+
+        host.call(rights, Service.prefix("certs").concat(inOneSecond(SECRET)));
+        assertThat(host.query(rights, Service.prefix("certs").concat(Timer.SERVICE.encode(new Timer.Ask("t")))))
+                .contains("WAITING");
+    }
+
     static Stream<StateMachine> untypedAssemblies() {
         StateMachine claimsChecks = new Plain() {
             @Override

@@ -72,7 +72,7 @@ public final class Permissions {
         if (own.isEmpty()) {
             throw new Denial(operation, "call any operation");
         }
-        return operation.withRights(operation.rights().withOperations(own));
+        return operation.withRights(operation.rights().withStoredOperations(own));
     }
 
     /** Checks the record whose handler is about to run, so that no second parser can disagree about its name. */

@@ -131,12 +131,15 @@ public record Registration(
     /** Returns the lowest feature level at which every replica can decode these rights, or 0 for any level. */
     public static int featureLevelOf(Rights rights) {
         return rights.operations().stream()
-                .map(name -> SHORT_ASCII_OPERATION.matcher(name).matches()
-                        ? Feature.OPERATION_LIMITS
-                        : Feature.UNICODE_OPERATIONS)
-                .mapToInt(Feature::level)
+                .mapToInt(Registration::featureLevelOf)
                 .max()
                 .orElse(0);
+    }
+
+    /** Returns the lowest feature level that accepts the name of an operation. */
+    public static int featureLevelOf(String operation) {
+        boolean isShortAscii = SHORT_ASCII_OPERATION.matcher(operation).matches();
+        return (isShortAscii ? Feature.OPERATION_LIMITS : Feature.UNICODE_OPERATIONS).level();
     }
 
     /** Returns the byte that holds the read-only flag in each encoding of rights. */
@@ -165,7 +168,7 @@ public record Registration(
         Rights rights = new Rights((flags & 1) != 0, prefixes);
         return (flags & HAS_OPERATIONS_FLAG) == 0
                 ? rights
-                : rights.withOperations(in.list(
+                : rights.withStoredOperations(in.list(
                         "operations",
                         OPERATIONS_MAX,
                         1,
