@@ -129,6 +129,7 @@ class SameRisksTest {
                 row(new Action.RestoreIdentity("acme")).risk(ACCESS, "already has clients"),
                 row(new Action.ActivateService("etcd", 2, 3)),
                 row(new Action.ActivateService("pbft-features", 6, 7)).risk(DATA, "restricted clients [0, 1]"),
+                row(new Action.ActivateService("pbft-features", 7, 8)).risk(DATA, "index range"),
                 row(BANK_2),
                 row(BANK_2.withLimits(new WorkLimits(90_000_000, 900))),
                 row(new Action.ChangeJar(BANK_2.next(), BANK_2.replaced()).withoutConfirmation())

@@ -131,16 +131,24 @@ final class ServiceRisks {
                         client.active() && !List.of(Rights.ALL, Rights.OBSERVER).contains(client.rights()))
                 .map(ClusterSnapshot.Client::id)
                 .toList();
-        if (!Feature.GUARDED_SERVICES.isActiveAt(from)
-                && Feature.GUARDED_SERVICES.isActiveAt(to)
-                && embeddingHosts >= snapshot.cluster().quorum().weak()
-                && !restricted.isEmpty()) {
+        if (embeddingHosts < snapshot.cluster().quorum().weak() || restricted.isEmpty()) {
+            return;
+        }
+        if (!Feature.GUARDED_SERVICES.isActiveAt(from) && Feature.GUARDED_SERVICES.isActiveAt(to)) {
             findings.risk(
                     DATA,
                     "Feature level 7 enforces --read-only and --prefix in embedded services and unpinned jars, so"
                             + " operations of the restricted clients " + restricted
                             + " may start to fail. If a service interprets the permissions itself, first let it"
                             + " override StateMachine.checksPermissions on all replicas.");
+        }
+        if (!Feature.CHECKED_RANGES.isActiveAt(from) && Feature.CHECKED_RANGES.isActiveAt(to)) {
+            findings.risk(
+                    DATA,
+                    "Feature level 8 denies an index range outside a client's prefixes, and timers to a client that is"
+                            + " limited to operations. In embedded services and unpinned jars, operations of the"
+                            + " restricted clients " + restricted + " may therefore start to fail. First check each"
+                            + " call of rowsBy that they reach.");
         }
     }
 
