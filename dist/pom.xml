@@ -45,7 +45,7 @@
                 <copy file="src/README.md.template" tofile="${manual}/README.md"/>
                 <!-- The packages contain no sources, so a link to them becomes a path. PackagesIT finds any that this misses. -->
                 <replaceregexp flags="g" encoding="UTF-8" replace="\1 (`\2` in the source repository)">
-                  <regexp pattern="\[([^\[\]]+)\]\((?:\.\./)*(CONTRIBUTING\.md|(?:spec/|tools/|examples/(?!verify_|ledger-)|[\w/-]+/src/)[^)#]*)[^)]*\)"/>
+                  <regexp pattern="\[([^\[\]]+)\]\((?:\.\./)*(CONTRIBUTING\.md|(?:spec/|tools/|integrations/|examples/(?!verify_|ledger-)|[\w/-]+/src/)[^)#]*)[^)]*\)"/>
                   <fileset dir="${manual}" includes="**/*.md"/>
                 </replaceregexp>
               </target>

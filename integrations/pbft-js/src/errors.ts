@@ -59,7 +59,7 @@ export class OutcomeUnknownError extends PbftError {
   }
 }
 
-/** The cluster no longer retains the next events of a stream. */
+/** The cluster no longer retains the next events of a stream, or a migration has changed the service's data. */
 export class GapError extends PbftError {
   override name = 'GapError';
   /** A position after which the cluster still had all events. */
@@ -67,8 +67,8 @@ export class GapError extends PbftError {
 
   constructor(after: string, resumeAfter: string) {
     super(
-      `Cannot follow the events after ${after}, because the cluster no longer retains them. Read the state with a` +
-        ' query, and follow from its seq.',
+      `Cannot follow the events after ${after}, because the cluster no longer retains them, or a migration has` +
+        ' changed the data. Read the state with a query, and follow from its seq.',
     );
     this.resumeAfter = resumeAfter;
   }

@@ -96,7 +96,7 @@ export class Gateway {
   /**
    * Yields each event once and in order. Once it has connected, it resumes after any break, without a time limit.
    *
-   * @throws {GapError} if the cluster no longer retains the next event
+   * @throws {GapError} if the cluster no longer retains the next event, or a migration has changed the data
    * @throws {GatewayError} if the gateway refuses the stream, or the first connection fails until the timeout
    */
   events<T = unknown>(service: string, options: EventOptions): AsyncGenerator<ServiceEvent<T>, void> {
