@@ -44,6 +44,19 @@ test('a rejection has its code, and its receipt proves no success', async () => 
   });
 });
 
+test('a certificate does not prove that a command was rejected', async () => {
+  const request = '{"type":"Remove","title":"nothing"}';
+  const headers = { Authorization: `Bearer ${token}` };
+  const answer = await fetch(`${url}/v1/services/agenda/queries?${new URLSearchParams({ request })}`, { headers });
+  await assert.rejects(
+    new Verifier(genesis).verify(await answer.text(), { service: 'agenda', request, maxAgeMillis }),
+    {
+      name: 'VerificationError',
+      message: /only a receipt proves the outcome of a command/,
+    },
+  );
+});
+
 test('refusals of the gateway are final', async () => {
   await assert.rejects(new Gateway({ url, token: 'incorrect' }).call('echo', {}), {
     name: 'NotSentError',
