@@ -37,6 +37,9 @@ public final class WorkMeter {
     /** The feature level of the jar's activation, or 0 outside a limited call and {@link #runStart}. */
     final int level;
 
+    /** The jar's own step limit, which {@link HostContext#runWithin} does not lower. */
+    private long jarStepsMax;
+
     private @Nullable WorkMeter outer;
     private @Nullable WorkMeter logging;
     boolean isMigration;
@@ -79,6 +82,7 @@ public final class WorkMeter {
     private WorkMeter(long stepsMax, int depthMax, int level) {
         this.level = level;
         this.stepsMax = stepsMax;
+        this.jarStepsMax = stepsMax;
         this.depthMax = depthMax;
     }
 
@@ -111,8 +115,11 @@ public final class WorkMeter {
     }
 
     private static WorkMeter of(JarRules rules, int factor) {
-        long steps = Math.min(rules.limits().steps() * factor, HostContext.ofThisThread().stepsMax);
-        return new WorkMeter(steps, rules.limits().depth(), rules.level());
+        long steps = rules.limits().steps() * factor;
+        long lowered = Math.min(steps, HostContext.ofThisThread().stepsMax);
+        WorkMeter meter = new WorkMeter(lowered, rules.limits().depth(), rules.level());
+        meter.jarStepsMax = steps;
+        return meter;
     }
 
     public static <T> T runMigration(JarRules rules, Supplier<T> code) {
@@ -285,7 +292,7 @@ public final class WorkMeter {
     static void beginInitializer() {
         WorkMeter enclosing = current();
         WorkLimits least = WorkLimits.DEFAULT;
-        long steps = Math.max(enclosing.stepsMax, least.steps());
+        long steps = Math.max(enclosing.jarStepsMax, least.steps());
         new WorkMeter(steps, Math.max(enclosing.depthMax, least.depth()), enclosing.level).open();
     }
 
