@@ -14,6 +14,7 @@ import io.pbft.protocol.ProtocolParameters;
 import io.pbft.protocol.ReplyLeaf;
 import io.pbft.protocol.proof.EraKeys;
 import io.pbft.protocol.proof.EraProofChain.ProofResponse;
+import io.pbft.protocol.service.Rejection;
 import io.pbft.support.CliException;
 import io.pbft.support.cluster.KnownEras;
 import io.pbft.support.text.Json;
@@ -38,6 +39,11 @@ record AnswerCheck(Optional<KnownEras> known, Optional<TrustFile> trust, Receipt
         /** A certificate describes the present, so it ranks after the start of every known era. */
         long seq() {
             return certificate.isPresent() ? Long.MAX_VALUE : content.leaf().seq();
+        }
+
+        /** Anyone who has executed a command can also obtain a certificate of its refusal as a query. */
+        boolean refusesCommand() {
+            return certificate.flatMap(read -> Answer.of(read).code()).equals(Optional.of(Rejection.NOT_A_QUERY));
         }
 
         /** A trust file has no parameters, so every verifier allows for the default clock skew. */
@@ -87,7 +93,7 @@ record AnswerCheck(Optional<KnownEras> known, Optional<TrustFile> trust, Receipt
             }
             Proof proof = Proof.decode(answer.decode(kind(isCertificate)), isCertificate);
             Answer signed = proof.certificate.map(Answer::of).orElseGet(() -> Answer.of(proof.content));
-            return verify(proof, history, newest, answer.contradiction(signed, kind(isCertificate)));
+            return verify(proof, history, newest, answer.contradiction(signed.asReported(), kind(isCertificate)));
         } catch (IllegalArgumentException | Receipt.MalformedReceipt e) {
             return invalid("answer", e.getMessage());
         }
@@ -118,6 +124,9 @@ record AnswerCheck(Optional<KnownEras> known, Optional<TrustFile> trust, Receipt
         Receipt.Verdict verdict = proof.verify(keys, now);
         if (!verdict.valid() || contradiction.isPresent()) {
             return invalid(kind, verdict.valid() ? contradiction.get() : verdict.reason());
+        }
+        if (question.hasRequest() && proof.refusesCommand()) {
+            return invalid(kind, "its request is a command, and only a receipt proves the outcome of a command");
         }
         return describe(proof, keys, question.mismatch(proof.content, now));
     }

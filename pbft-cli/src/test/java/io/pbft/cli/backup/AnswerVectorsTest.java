@@ -195,6 +195,24 @@ class AnswerVectorsTest {
     }
 
     @Test
+    void answerOfASuspendedServiceMustSayRejected() throws IOException {
+        for (boolean isCertificate : List.of(false, true)) {
+            Object genuine = AnswerVectors.failure(isCertificate, "rejected", "SUSPENDED_BY_REPAIR");
+            Object altered = AnswerVectors.failure(isCertificate, "failed", "SUSPENDED_BY_REPAIR");
+            assertExit(ask(genuine, "--config", genesis), 1, "its outcome is FAILED");
+            assertExit(ask(genuine, "--config", genesis, "--outcome=failed"), 0, "is valid");
+            assertExit(ask(altered, "--config", genesis, "--outcome=failed"), 1, "field outcome does not match");
+        }
+    }
+
+    /** A gateway can execute a command, and then send the same bytes as a certified read. */
+    @Test
+    void certificateDoesNotProveThatACommandFailed() throws IOException {
+        Object answer = AnswerVectors.failure(true, "failed", "NOT_A_QUERY");
+        assertExit(ask(answer, "--config", genesis, "--outcome=failed"), 1, "only a receipt proves");
+    }
+
+    @Test
     void fileWithoutAQuestionNeedsOnlyValidSignatures() throws IOException {
         for (String kind : List.of("receipt", "certificate")) {
             Path file = Files.write(

@@ -84,6 +84,21 @@ public final class AnswerVectors {
         return new ExampleLedger().genesis;
     }
 
+    /** Returns a gateway's answer with a correctly signed failure of the usual request. */
+    public static ObjectNode failure(boolean isCertificate, String outcome, String code) {
+        ExampleAnswer proof = new ExampleAnswer(isCertificate, genesis());
+        String error = "[" + code + "] as requested";
+        proof.outcome = Outcome.FAILED;
+        proof.result = Bytes.utf8(error);
+        ObjectNode answer =
+                Json.object().put("outcome", outcome).put("error", error).put("code", code);
+        if (!isCertificate) {
+            answer.put("seq", proof.seqOrEra);
+        }
+        return answer.put("timeMillis", proof.timeMillis)
+                .put(isCertificate ? "certificate" : "receipt", base64(proof.encode()));
+    }
+
     private void forgedFields() {
         add("correct", VALID, _ -> {});
         ExampleAnswer correct = new ExampleAnswer(isCertificate, eras.getFirst());

@@ -100,22 +100,25 @@ public record Answer(Kind kind, String error, Optional<Reply> reply) {
     static Answer of(Throwable failure) {
         String message = String.valueOf(failure.getMessage());
         if (failure instanceof OperationFailedException failed) {
-            Answer answer = failed.receipt()
+            return failed.receipt()
                     .map(Answer::of)
                     .or(() -> failed.certificate().map(Answer::of))
-                    .orElseGet(() -> new Answer(Kind.FAILED, message));
-            // No service has seen these operations, so the caller may repeat them with the same key.
-            return failed.code()
-                            .filter(Set.of(ServiceCondition.SUSPENDED_CODE, LogBinding.WRONG_LOG_CODE)::contains)
-                            .isPresent()
-                    ? new Answer(Kind.REJECTED, answer.error, answer.reply)
-                    : answer;
+                    .orElseGet(() -> new Answer(Kind.FAILED, message))
+                    .asReported();
         }
         if (failure instanceof RejectedException rejected
                 && rejected.reason() != RejectedException.Reason.RESULTS_FULL) {
             return new Answer(Kind.LOST, message + ". An earlier or later copy may be executed, at most once");
         }
         return new Answer(failure instanceof OutcomeUnknownException ? Kind.TIMED_OUT : Kind.REJECTED, message);
+    }
+
+    /** Reports a failure as rejected if no service has seen the operation, so that the caller may repeat it with the same key. */
+    public Answer asReported() {
+        return code().filter(Set.of(ServiceCondition.SUSPENDED_CODE, LogBinding.WRONG_LOG_CODE)::contains)
+                        .isPresent()
+                ? new Answer(Kind.REJECTED, error, reply)
+                : this;
     }
 
     public Optional<String> code() {
