@@ -60,8 +60,11 @@ const TOP = 26, LEFT = 96;
 const shares = lanes.map(lane => lane.replica ? 1 : .5), sum = list => list.reduce((a, b) => a + b, 0);
 const centres = shares.map((share, i) => sum(shares.slice(0, i)) + share / 2);
 let LANE, HEIGHT;
+// In a narrow window, the details of a selection cover the bottom 35%, so the diagram must also fit above them.
+const narrow = matchMedia('(max-width: 900px)');
 function fitLanes() {
-  LANE = Math.max(40, Math.min(96, (innerHeight - canvas.getBoundingClientRect().top - scrollY - TOP - 16) / sum(shares)));
+  const free = innerHeight - Math.max(canvas.getBoundingClientRect().top + scrollY, narrow.matches ? .35 * innerHeight : 0);
+  LANE = Math.max(40, Math.min(96, (free - TOP - 16) / sum(shares)));
   HEIGHT = Math.floor(TOP + LANE * sum(shares) + 8);
 }
 fitLanes();
@@ -388,7 +391,15 @@ function select(i, quiet) {
   if (picked) fields(picked, box); else box.append(text('code', lines[i] || ''));
   if (pos(i) < x0 || pos(i) > x1) { const w = x1 - x0; x0 = pos(i) - w / 2; x1 = x0 + w; }
   showState(); markLine(i, !quiet); later();
+  $('tip').hidden = true;
+  if (narrow.matches) uncover(quiet ? mark.getBoundingClientRect().bottom : selectionBottom(i));
 }
+// Returns the lower edge of the diagram, or of the event's lanes if the diagram does not fit above the details.
+function selectionBottom(i) {
+  const lowest = picked ? Math.max(picked.from, picked.to) : ev[i].lane < 0 ? 0 : ev[i].lane;
+  return canvas.getBoundingClientRect().top + (HEIGHT <= .65 * innerHeight ? HEIGHT : Y(lowest) + LANE / 2);
+}
+const uncover = bottom => scrollBy(0, Math.max(0, Math.ceil(bottom - $('selection').getBoundingClientRect().top) + 4));
 
 // The event list reuses the static text of the page.
 const list = document.querySelector('.list'), blocks = [...list.querySelectorAll('pre')];
@@ -502,8 +513,11 @@ canvas.addEventListener('pointermove', e => {
   if (drag) { const d = (e.clientX - drag.x) / (W - LEFT) * (drag.x1 - drag.x0); if (Math.abs(e.clientX - drag.x) > 3) drag.moved = true; if (drag.moved) { tip.hidden = true; view(drag.x0 - d, drag.x1 - d); } return; }
   const found = at(x, y), was = hover; hover = found && found.m || null; tip.hidden = !found;
   const timer = found ? null : timerAt(x, y);
-  if (timer) { tip.hidden = false; tip.textContent = timerText(timer); tip.style.left = Math.min(x + 14, W - 350) + 'px'; tip.style.top = Math.min(y + 14, HEIGHT - 40) + 'px'; }
-  if (found) { tip.textContent = ''; if (found.m) fields(found.m, tip); else tip.append(text('span', lines[found.e.i].trim())); tip.style.left = Math.min(x + 14, W - 350) + 'px'; tip.style.top = Math.min(y + 14, HEIGHT - 40) + 'px'; }
+  if (timer) { tip.hidden = false; tip.textContent = timerText(timer); }
+  if (found) { tip.textContent = ''; if (found.m) fields(found.m, tip); else tip.append(text('span', lines[found.e.i].trim())); }
+  // Without room beside the pointer, the tip goes below the message.
+  tip.style.left = Math.max(0, Math.min(x + 14, W - 350)) + 'px';
+  tip.style.top = (hover && x + 14 > W - 350 ? Y(Math.max(hover.from, hover.to)) + 14 : Math.min(y + 14, HEIGHT - 40)) + 'px';
   if (was !== hover) later();
 });
 canvas.addEventListener('pointerup', e => { const was = drag; drag = null; if (was && !was.moved) { const [x, y] = point(e), found = at(x, y); if (found) select(found.m ? found.m.s : found.e.i); else deselect(); } });
@@ -534,7 +548,7 @@ $('cone').disabled = D.anchor < 0;
 coneOnly = $('cone').checked = D.failed && D.slot >= 0 && msgs.some(m => m.cone);
 for (const e of document.querySelectorAll('#guide [data-of]')) e.textContent = D[e.dataset.of];
 for (const e of document.querySelectorAll('#guide [data-key]')) { e.style.borderBottom = '2.5px ' + (style(e.dataset.key)[1].length ? 'dashed ' : 'solid ') + style(e.dataset.key)[0]; }
-fillList(''); home(); if (D.failed && D.firstWrong >= 0 && coneOnly) select(D.firstWrong); else showState();
+fillList(''); home(); if (D.failed && D.firstWrong >= 0 && coneOnly && !narrow.matches) select(D.firstWrong); else showState();
 draw();
 document.body.dataset.ready = 'yes';
 document.body.dataset.messages = msgs.length;

@@ -76,6 +76,9 @@ class BrowserTest {
               window.pbftReport.select(10);
               b.probeDetailsHidden = Math.max(0,
                 Math.floor(document.getElementById('selected').getBoundingClientRect().bottom - innerHeight));
+              b.probeCovered = Math.max(0, Math.floor(
+                c.getBoundingClientRect().bottom - document.getElementById('selection').getBoundingClientRect().top));
+              b.probeAbove = Math.max(0, Math.floor(-c.getBoundingClientRect().top));
               b.probeLadder = b.ladder;
               document.querySelector('.copy').click();
               b.probeSelected = document.getElementById('selected').textContent.length;
@@ -228,6 +231,10 @@ class BrowserTest {
         assertThat(number(dom, "probe-details-hidden"))
                 .as("pixels below the window")
                 .isZero();
+        assertThat(number(dom, "probe-covered"))
+                .as("pixels of the diagram behind the details")
+                .isZero();
+        assertThat(number(dom, "probe-above")).as("pixels above the window").isZero();
         assertThat(dom).contains("data-ready=\"yes\"", "data-folded").doesNotContain("data-error");
         assertThat(number(dom, "arrows")).isNotNegative();
     }
