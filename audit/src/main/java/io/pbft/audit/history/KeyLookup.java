@@ -21,8 +21,9 @@ import java.util.stream.Stream;
  * An observer's response to a request for a key.
  *
  * @param presentIn the other services that have the key, if it is absent. The proof does not cover this hint
+ * @param unknownService whether the key's named service has no data at all, which suggests a misspelled name
  */
-public record KeyLookup(LedgerProof.Key proof, List<String> presentIn) {
+public record KeyLookup(LedgerProof.Key proof, List<String> presentIn, boolean unknownService) {
     /** Leaves half of a proof's capacity for the paths. */
     private static final int VALUE_BYTES_MAX = ProofFile.CONTENT_BYTES_MAX / 2;
 
@@ -46,7 +47,8 @@ public record KeyLookup(LedgerProof.Key proof, List<String> presentIn) {
                 paths.values().stream().filter(path -> !path.key().equals(main)).toList();
         return new KeyLookup(
                 new LedgerProof.Key(state.head(), paths.computeIfAbsent(main, state::path), related),
-                value.isPresent() ? List.of() : servicesWith(key, state));
+                value.isPresent() ? List.of() : servicesWith(key, state),
+                value.isEmpty() && !service.isEmpty() && !state.serviceNames().contains(service));
     }
 
     private static List<String> servicesWith(Bytes key, CertifiedState state) {
@@ -63,7 +65,12 @@ public record KeyLookup(LedgerProof.Key proof, List<String> presentIn) {
         ObjectNode document = Json.object()
                 .put("headSeq", proof.head().seq())
                 .put("present", proven.value().isPresent())
-                .put("statement", proven.describe());
+                .put(
+                        "statement",
+                        unknownService
+                                ? "The state has no service named " + Literal.of(proven.service())
+                                        + " with any data. Check the name."
+                                : proven.describe());
         Bytes prefix = proven.service().isEmpty() ? Bytes.EMPTY : Service.prefix(proven.service());
         Json.putTextOrHex(document, "key", prefix.concat(proven.key()));
         proven.value()

@@ -1,9 +1,24 @@
 'use strict';
-// All data reaches the page through textContent, so keys and values are never parsed as HTML.
+// All data reaches the page as text nodes, so keys and values are never parsed as HTML.
 const byId = id => document.getElementById(id);
 
+/**
+ * Turns the escapes of visible letters, digits and symbols back into characters. They are shaded, because they may imitate
+ * ASCII, and isolated, because right-to-left text would reorder its neighbors. An escaped backslash starts no escape.
+ */
+function readable(text) {
+  return text.split(/(\\\\|(?:\\u\{[0-9a-f]{1,5}\})+)/).map(part => {
+    const run = /^(\\u\{[0-9a-f]{1,5}\})+$/.test(part) ? part.match(/[0-9a-f]+/g) : [];
+    const decoded = run.map(hex => String.fromCodePoint(parseInt(hex, 16))).join('');
+    const visible = /^[[\p{L}\p{M}\p{N}\p{S}]--\p{Default_Ignorable_Code_Point}]+$/v.test(decoded);
+    return visible ? Object.assign(document.createElement('bdi'), {textContent: decoded, title: part}) : part;
+  });
+}
+
 function element(tag, text, properties) {
-  return Object.assign(document.createElement(tag), {textContent: text}, properties);
+  const made = Object.assign(document.createElement(tag), properties);
+  readable(String(text)).forEach(part => made.append(part));
+  return made;
 }
 
 function table(rows) {
@@ -16,7 +31,8 @@ function table(rows) {
 
 /** Moves the token from the link into this tab's storage. A cookie would also reach the other ports of the host. */
 function takeToken() {
-  const token = new URLSearchParams(location.hash.slice(1)).get('token');
+  // A browser encodes only some characters, so a token may also contain a plain +, & or %.
+  const token = location.hash.match(/^#token=(.+)/)?.[1].replace(/%[2-7][0-9a-f]/gi, escape => decodeURIComponent(escape));
   if (token) {
     sessionStorage.setItem('token', token);
     history.replaceState(null, '', location.pathname);
@@ -41,19 +57,25 @@ function duration(seconds) {
 }
 
 /** Escapes control and bidirectional characters, because a source chooses the text of its errors. */
-const printable = text => text.replace(/[^ -~]/g, unit => '\\u' + unit.charCodeAt(0).toString(16).padStart(4, '0'));
+const printable = text => text.replace(/[^ -~]/gu, character => `\\u{${character.codePointAt(0).toString(16)}}`);
 
 /** Leaves unchanged content in place, so that a refresh does not clear the user's selection. */
-function update(id, node) {
-  if (byId(id).textContent !== node.textContent) byId(id).replaceChildren(node);
+function update(parent, ...nodes) {
+  Array.from(parent.children).slice(nodes.length).forEach(old => old.remove());
+  nodes.forEach((node, i) => {
+    const old = parent.children[i];
+    if (!old) parent.append(node);
+    else if (old.matches('dl') && node.matches('dl')) update(old, ...node.children);
+    else if (!old.isEqualNode(node)) old.replaceWith(node);
+  });
 }
 
 async function refresh() {
   try {
-    const status = await (await request('status')).json();
+    const status = await (await request('status', {signal: AbortSignal.timeout(10000)})).json();
     const head = status.head;
-    update('cluster', table({'ID': status.clusterId, 'Organizations': status.organizations.join(', ') || undefined}));
-    update('head', head ? table({
+    update(byId('cluster'), table({'ID': status.clusterId, 'Organizations': status.organizations.join(', ') || undefined}));
+    update(byId('head'), head ? table({
       'Sequence number': head.seq, 'Era': head.era, 'Entries': head.entries, 'Ledger root': head.root,
       'State root': head.stateRoot, 'Signed by replicas': head.replicas.join(', '),
       'Age of last entry': head.timeMillis && `${duration(head.ageSeconds)} (${new Date(head.timeMillis).toISOString()})`,
@@ -63,7 +85,7 @@ async function refresh() {
       'Pruned entries': status.prunedEntries || undefined,
     }) : element('p', 'The observer has no certified head yet.'));
     const failures = new Set([status.sourceFailure, ...status.failingSources].filter(Boolean));
-    update('problems', element('span', [
+    update(byId('problems'), element('span', [
       ...status.forks.map(file => `The history has forked. Investigate ${file} with pbft ledger blame.`),
       ...status.retiredKeyConflicts.map(file => `Retired keys signed a different history. Investigate ${file}.`),
       status.keyReadProblem && 'Keys are unavailable, because ' + status.keyReadProblem,
@@ -71,7 +93,10 @@ async function refresh() {
       ...Array.from(failures, failure => 'Cannot copy from ' + failure),
     ].filter(Boolean).map(printable).join('\n')));
   } catch (error) {
-    byId('problems').textContent = 'Cannot read the status. ' + error.message;
+    update(byId('problems'), element('span', 'Cannot read the status, so any data below is stale. ' + error.message));
+    for (const name of byId('head').querySelectorAll('dt')) {
+      if (/^(Age|Matched)/.test(name.textContent)) name.nextSibling.textContent = 'unknown';
+    }
   }
   setTimeout(refresh, 2000);
 }

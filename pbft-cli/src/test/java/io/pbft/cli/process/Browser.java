@@ -102,6 +102,10 @@ final class Browser implements AutoCloseable {
         post(element(id) + "/value", Map.of("text", text));
     }
 
+    void resize(int width, int height) {
+        post("/window/rect", Map.of("width", width, "height", height));
+    }
+
     void click(String id) {
         post(element(id) + "/click", Map.of());
     }

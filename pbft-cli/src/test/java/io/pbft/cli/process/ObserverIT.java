@@ -2,6 +2,7 @@ package io.pbft.cli.process;
 
 import static io.pbft.cli.ClusterFixture.run;
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.SoftAssertions.assertSoftly;
 
 import io.pbft.cli.CommandRun;
 import io.pbft.cli.Eventually;
@@ -28,14 +29,18 @@ import java.io.IOException;
 import java.net.InetAddress;
 import java.net.Socket;
 import java.net.URI;
+import java.net.URLEncoder;
 import java.net.http.HttpClient;
 import java.net.http.HttpRequest;
 import java.net.http.HttpResponse;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.stream.Collectors;
+import java.util.stream.IntStream;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.AutoClose;
 import org.junit.jupiter.api.Tag;
@@ -237,6 +242,7 @@ class ObserverIT {
         run("put", "--dir", dir, "--receipt", receipt, "other", "value");
         try (PbftClient writer = PbftClient.connect(ClientConfig.fromDirectory(dir, 0))) {
             writer.call(new KvOperation.Put(Bytes.utf8("other"), Bytes.utf8(RIGHT_TO_LEFT + "eulav")).encode());
+            writer.call(new KvOperation.Put(Bytes.utf8("größe"), Bytes.utf8("груз \\u{e4}")).encode());
         }
         writeAndCheckpoint("two");
         try (RunningObserver observer = observeVoters("observer", client, "--backup", backup)) {
@@ -247,7 +253,11 @@ class ObserverIT {
             assertThat(observer.verified(
                             observer.request("/proof/inclusion").POST(HttpRequest.BodyPublishers.ofFile(receipt))))
                     .isInstanceOf(LedgerProof.Inclusion.class);
-            checkPage(observer, receipt);
+            try (Browser browser = new Browser(temp)) {
+                checkPage(browser, observer, receipt);
+                checkUnusualKeys(browser);
+                checkTokens(browser, observer);
+            }
         }
     }
 
@@ -270,41 +280,105 @@ class ObserverIT {
         browser.awaitText("key-result", "PBFTPROF");
     }
 
-    private void checkPage(RunningObserver observer, Path receipt) throws IOException {
-        try (Browser browser = new Browser(temp)) {
-            browser.open(observer.url);
-            browser.awaitText("problems", "The token is missing or wrong");
-            browser.open(observer.url + "/#token=" + TestToken.TEXT);
-            browser.awaitText("head", "Ledger root");
-            browser.awaitText("head", "Age of last entry");
-            browser.awaitText("cluster", genesis.clusterId().toHex());
-            assertThat(browser.evaluate("location.hash === ''")).isEqualTo(browser.evaluate("true"));
-            browser.type("key", "missing");
-            browser.click("find-key");
-            browser.awaitText("key-result", "absent");
-            browser.type("key", "early");
-            browser.click("find-key");
-            browser.awaitText("key-result", MARKUP);
-            assertThat(browser.evaluate("document.getElementById('injected') === null"))
-                    .isEqualTo("true");
-            browser.awaitText("key-result", "has no record of");
-            browser.type("key", "other");
-            browser.click("find-key");
-            browser.awaitText("key-result", "New value");
-            assertThat(browser.evaluate("document.querySelector('.change').textContent"))
-                    .contains("client 0", "202e")
-                    .doesNotContain(RIGHT_TO_LEFT);
-            checkProofDownload(browser);
-            browser.type("receipt", genesisFile.toString());
-            browser.click("find-receipt");
-            browser.awaitText("receipt-result", "not a receipt");
-            browser.type("receipt", receipt.toString());
-            browser.click("find-receipt");
-            browser.awaitText("receipt-result", "The ledger includes this operation");
-            String screenshot = System.getProperty("observer.screenshot");
-            if (screenshot != null) {
-                browser.saveScreenshot(Path.of(screenshot));
+    private void checkPage(Browser browser, RunningObserver observer, Path receipt) throws IOException {
+        browser.open(observer.url);
+        browser.awaitText("problems", "The token is missing or wrong");
+        browser.open(observer.url + "/#token=" + TestToken.TEXT);
+        browser.awaitText("head", "Ledger root");
+        browser.awaitText("head", "Age of last entry");
+        browser.awaitText("cluster", genesis.clusterId().toHex());
+        assertThat(browser.evaluate("location.hash === ''")).isEqualTo(browser.evaluate("true"));
+        browser.type("key", "missing");
+        browser.click("find-key");
+        browser.awaitText("key-result", "absent");
+        browser.type("key", "early");
+        browser.click("find-key");
+        browser.awaitText("key-result", MARKUP);
+        assertThat(browser.evaluate("document.getElementById('injected') === null"))
+                .isEqualTo("true");
+        browser.awaitText("key-result", "has no record of");
+        browser.type("key", "other");
+        browser.click("find-key");
+        browser.awaitText("key-result", "New value");
+        assertThat(browser.evaluate("document.querySelector('.change').textContent"))
+                .contains("client 0", "202e")
+                .doesNotContain(RIGHT_TO_LEFT);
+        checkProofDownload(browser);
+        browser.type("receipt", genesisFile.toString());
+        browser.click("find-receipt");
+        browser.awaitText("receipt-result", "not a receipt");
+        browser.type("receipt", receipt.toString());
+        browser.click("find-receipt");
+        browser.awaitText("receipt-result", "The ledger includes this operation");
+        String screenshot = System.getProperty("observer.screenshot");
+        if (screenshot != null) {
+            browser.saveScreenshot(Path.of(screenshot));
+        }
+    }
+
+    private static void checkUnusualKeys(Browser browser) {
+        browser.type("key", "größe");
+        browser.click("find-key");
+        browser.awaitText("key-result", "is present");
+        String present = browser.evaluate("document.getElementById('key-result').innerText");
+
+        browser.resize(500, 900);
+        browser.type("key", "k".repeat(200));
+        browser.click("find-key");
+        browser.awaitText("key-result", "is absent");
+        String overflow = browser.evaluate("(page => page.scrollWidth - page.clientWidth)(document.documentElement)");
+
+        browser.type("service", "bnak");
+        browser.click("find-key");
+        browser.awaitText("key-result", "bnak");
+        String unknown = browser.evaluate("document.getElementById('key-result').innerText");
+
+        browser.evaluate("getSelection().selectAllChildren(document.querySelectorAll('#head dd')[3])");
+        String root = browser.evaluate("String(getSelection())");
+        String head = "document.getElementById('head').innerText";
+        String before = browser.evaluate(head);
+        Eventually.holds("the age changes", () -> !browser.evaluate(head).equals(before));
+
+        assertSoftly(softly -> {
+            softly.assertThat(present).contains("the key \"größe\"", "\"груз \\\\u{e4}\"");
+            softly.assertThat(overflow).as("pixels outside the window").isEqualTo("0");
+            softly.assertThat(unknown).contains("no service named \"bnak\"").doesNotContain("absent");
+            softly.assertThat(browser.evaluate("String(getSelection())"))
+                    .hasSize(64)
+                    .isEqualTo(root);
+        });
+    }
+
+    /** Opens an observer whose token has every permitted character, and then stops it. */
+    private void checkTokens(Browser browser, RunningObserver source) throws Exception {
+        String token =
+                IntStream.rangeClosed('!', '~').mapToObj(Character::toString).collect(Collectors.joining());
+        Path file = Files.writeString(temp.resolve("token"), token);
+        try (RunningObserver observer = observeVoters("unusual", client, "--token-file", file)) {
+            for (String text : List.of(token, URLEncoder.encode(token, StandardCharsets.UTF_8))) {
+                browser.open("about:blank");
+                browser.open(observer.url + "/#token=" + text);
+                browser.awaitText("head", "just now");
             }
         }
+        browser.awaitText("problems", "Cannot read the status");
+        assertThat(browser.evaluate("document.getElementById('head').innerText"))
+                .contains("Ledger root")
+                .doesNotContain("just now");
+
+        Files.writeString(file, TestToken.TEXT + "%41");
+        CommandRun refused = TestToken.run(
+                "observer",
+                "--data",
+                temp.resolve("refused"),
+                "--genesis",
+                genesisFile,
+                "--from",
+                source.url,
+                "--http",
+                "127.0.0.1:" + source.port,
+                "--token-file",
+                file);
+        assertThat(refused.err()).contains("a browser would change");
     }
 }
