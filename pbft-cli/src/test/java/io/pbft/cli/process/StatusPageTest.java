@@ -24,18 +24,14 @@ class StatusPageTest {
     private static final String COLUMN = "Array.from(document.querySelectorAll('td[data-name=%s]'), c => c.innerText)";
 
     @Test
-    void pageFollowsAClusterFromItsStartThroughLoadToItsStop(@TempDir Path temp) throws IOException {
+    void pageFollowsAClusterFromItsStartThroughLoadRestartsAndAFailoverToItsStop(@TempDir Path temp)
+            throws IOException {
         Path dir = temp.resolve("cluster");
         NewCluster.local(4).in(dir);
         try (Browser browser = new Browser(temp)) {
             try (Replicas replicas = new Replicas()) {
                 replicas.startFour(dir, KvStateMachine::new);
-                int port = AdminEndpoint.readAddress(ReplicaFolder.of(dir, 3).admin())
-                        .port();
-                browser.open("http://127.0.0.1:" + port + "/ui");
-                browser.awaitText("headline", "Healthy: The cluster is available and can lose 1 more of its replicas.");
-                assertThat(browser.evaluate("document.getElementById('notes').innerText"))
-                        .isEmpty();
+                awaitHealthyWithoutCaveat(browser, dir, 3);
 
                 browser.evaluate("getSelection().selectAllChildren(document.querySelectorAll('#replicas td')[1])");
                 String address = browser.evaluate("String(getSelection())");
@@ -45,11 +41,39 @@ class StatusPageTest {
                         .as(browser.evaluate("document.body.innerText"))
                         .isEqualTo("true");
                 assertThat(browser.evaluate("String(getSelection())")).isEqualTo(address);
+
+                replicas.stop(2);
+                replicas.start(dir, 2, new KvStateMachine());
+                awaitHealthyWithoutCaveat(browser, dir, 2);
+                replicas.stopAll();
+                replicas.startFour(dir, KvStateMachine::new);
+                awaitHealthyWithoutCaveat(browser, dir, 3);
+                checkFailover(browser, dir, replicas);
             }
             browser.awaitText("headline", "pbft status");
             assertThat(browser.evaluate("document.getElementById('replicas').innerText"))
                     .doesNotContain("normal");
         }
+    }
+
+    private static void awaitHealthyWithoutCaveat(Browser browser, Path dir, int id) throws IOException {
+        int port = AdminEndpoint.readAddress(ReplicaFolder.of(dir, id).admin()).port();
+        browser.open("http://127.0.0.1:" + port + "/ui");
+        browser.awaitText("headline", "Healthy: The cluster is available and can lose 1 more of its replicas.");
+        assertThat(browser.evaluate("document.getElementById('notes').innerText"))
+                .isEmpty();
+    }
+
+    private static void checkFailover(Browser browser, Path dir, Replicas replicas) throws IOException {
+        int primary = (int) (replicas.status(3).view() % 4);
+        int next = (primary + 1) % 4;
+        awaitHealthyWithoutCaveat(browser, dir, next);
+        replicas.stop(primary);
+        Eventually.holds(
+                "the table names the new primary",
+                () -> browser.evaluate("document.getElementById('replicas').rows[" + next + "].innerText")
+                        .contains("normal, primary"));
+        assertThat(browser.evaluate("document.body.innerText")).doesNotContain("Outage");
     }
 
     private static void writeUntilTheReplicaIsAheadOfAllReports(Browser browser, Path dir) {

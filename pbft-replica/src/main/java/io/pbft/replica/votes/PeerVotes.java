@@ -171,7 +171,11 @@ public final class PeerVotes {
                 }
             }
         }
-        return new VoteReport(chainedSeq, observations, true);
+        Table commits = tables.get(VoteReport.TYPES.indexOf(MessageType.COMMIT));
+        List<Integer> idlePeers = members.ids().stream()
+                .filter(peer -> peer != self && commits.expectedOrder <= commits.rows[peer].connectedOrder)
+                .toList();
+        return new VoteReport(chainedSeq, observations, true, idlePeers);
     }
 
     private static long seq(Statement statement) {
@@ -363,6 +367,9 @@ public final class PeerVotes {
         final @Nullable Signed<?>[] votes;
         long matchedOrder;
 
+        /** The last own vote before the peer connected. */
+        long connectedOrder;
+
         /** The first match since {@link #matchedSeq} was 0. */
         long firstMatchedOrder;
 
@@ -422,6 +429,7 @@ public final class PeerVotes {
 
         /** The peer may have restarted, so its earlier matches no longer count, and it gets some time to catch up. */
         void onConnected() {
+            connectedOrder = ownVoteCount;
             matchedSeq = 0;
             uncheckedMatch = null;
             invalidUntilMillis = 0;

@@ -11,9 +11,10 @@ import java.util.Objects;
  * @param chainedSeq the last executed batch whose outcome needs OUTCOME votes, or 0
  * @param observations at most one for each peer and type of vote; none if there is nothing to judge the peer by
  * @param verified whether the replica has verified the signature of each reported match, which release 0.10.0 does not
+ * @param idlePeers the peers from which no COMMIT has been due since they last connected
  */
 @JsonIgnoreProperties(ignoreUnknown = true)
-public record VoteReport(long chainedSeq, List<Observation> observations, boolean verified) {
+public record VoteReport(long chainedSeq, List<Observation> observations, boolean verified, List<Integer> idlePeers) {
     /** The types of vote that are observed. A primary's PRE-PREPARE counts as its PREPARE. */
     public static final List<MessageType> TYPES =
             List.of(MessageType.PREPARE, MessageType.COMMIT, MessageType.CHECKPOINT, MessageType.OUTCOME);
@@ -42,6 +43,11 @@ public record VoteReport(long chainedSeq, List<Observation> observations, boolea
         observations = observations.stream()
                 .filter(each -> Objects.nonNull(each.result()) && TYPES.stream().anyMatch(type -> type == each.type()))
                 .toList();
+        idlePeers = List.copyOf(Objects.requireNonNullElse(idlePeers, List.of()));
+    }
+
+    public VoteReport(long chainedSeq, List<Observation> observations, boolean verified) {
+        this(chainedSeq, observations, verified, List.of());
     }
 
     /** Returns whether the peer's votes of this type match, and include one at or above {@code fromSeq}. */

@@ -89,6 +89,23 @@ class PeerVotesTest {
     }
 
     @Test
+    void peerIsIdleUntilACommitIsDueOnItsConnection() {
+        assertThat(votes.report(VERIFIER).idlePeers()).containsExactly(1, 2, 3);
+        commit(1, 0, 1, 2);
+        waitMillis(OVERDUE_MILLIS);
+        reportsExecuted(1, 0);
+        assertThat(observed()).isEmpty();
+        assertThat(votes.report(VERIFIER).idlePeers())
+                .as("an excused COMMIT was due")
+                .isEmpty();
+
+        votes.onInput(new Input.ConnectionChanged(3, true));
+        assertThat(votes.report(VERIFIER).idlePeers()).containsExactly(3);
+        commit(2, 0, 1, 2);
+        assertThat(votes.report(VERIFIER).idlePeers()).isEmpty();
+    }
+
+    @Test
     void voteThatNoPeerSharesIsNotExpected() {
         receive(new Checkpoint(8, DIGEST, 0));
         waitMillis(2L * OVERDUE_MILLIS);

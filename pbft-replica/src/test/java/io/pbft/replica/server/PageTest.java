@@ -58,10 +58,12 @@ class PageTest {
         assertThat(own).isNotNull();
         RecentEvents events = new RecentEvents();
         events.add(true, "LOG_LINE", "<b>event</b> stays text");
+        AtomicInteger polls = new AtomicInteger();
         AtomicInteger batches = new AtomicInteger();
+        // The third poll finds no new batch, so it has no latency.
         Supplier<JsonNode> activity = () -> JsonNodeFactory.instance
                 .objectNode()
-                .put("batches", batches.incrementAndGet())
+                .put("batches", batches.addAndGet(polls.incrementAndGet() == 3 ? 0 : 1))
                 .put("latencySeconds", batches.get() * 0.025)
                 .set("events", events.toJson());
         AdminEndpoint.Sources sources = new AdminEndpoint.Sources(
@@ -84,7 +86,7 @@ class PageTest {
                     "--disable-component-update",
                     "--no-first-run",
                     "--user-data-dir=" + folder.resolve("browser"),
-                    "--virtual-time-budget=3000",
+                    "--virtual-time-budget=5000",
                     "--dump-dom",
                     "http://127.0.0.1:" + endpoint.port() + "/ui"));
             if (System.getProperty("user.name").equals("root")) {
@@ -108,8 +110,13 @@ class PageTest {
     }
 
     private static ProbeResult working(int id, String notReady) {
-        String status = "{\"id\":" + id + ",\"state\":\"NORMAL\",\"role\":\"backup\",\"lastExecuted\":1234567,"
-                + "\"connectedReplicas\":[0,1,2,3]}";
+        return reporting(id, "NORMAL", "backup", notReady);
+    }
+
+    private static ProbeResult reporting(int id, String state, String role, String notReady) {
+        String status = """
+                {"id":%s,"state":"%s","role":"%s","view":3,"lastExecuted":1234567,"connectedReplicas":[0,1,2,3]}
+                """.formatted(id, state, role);
         HealthReport news = HealthReports.of(
                 ReplicaStatus.parse(status), notReady.isEmpty(), notReady, "1", 0, 1L << 40, List.of());
         return ProbeResult.of(id, "host" + id + ":7000", news, 0, 1);
@@ -126,7 +133,7 @@ class PageTest {
         seen.add(ProbeResult.unreachable(3, "host3:7000", "there is no connection with it"));
         assertThat(look(seen, cluster))
                 .contains("The cluster is available and cannot lose another replica.")
-                .contains("Replica 3 is unreachable.")
+                .contains("Replica 3 is unreachable.", "It is the primary. If it is down, replica 0 takes over")
                 .contains("class=\"warn\"><b>Degraded: </b>", "<code>REPLICA_UNREACHABLE</code>")
                 .contains("1,234,567", "1,099.5 GB", "<b id=\"latency\">25</b>", "&lt;b&gt;event&lt;/b&gt; stays text")
                 .contains(">not ready: &lt;i&gt;text&lt;/i&gt; stays text", "<div id=\"charter\" hidden")
@@ -137,6 +144,19 @@ class PageTest {
                 .contains("class=\"bad\"><b>Outage: </b>")
                 .contains("<div id=\"charter\">", "a change needs 2 of 2 approvals")
                 .contains(">acme: replica 0, replica 1</li>", ">birch: replica 2, replica 3</li>");
+    }
+
+    @Test
+    @Timeout(120)
+    void outageNamesNoActingPrimaryAndTheChartKeepsItsGap() throws IOException, InterruptedException {
+        List<ProbeResult> seen = List.of(
+                reporting(0, "VIEW_CHANGE", "backup", ""),
+                reporting(1, "VIEW_CHANGE", "backup", ""),
+                ProbeResult.unreachable(2, "host2:7000", ProbeResult.NOT_CONNECTED),
+                reporting(3, "NORMAL", "primary", ""));
+        assertThat(look(seen, NewCluster.at(List.of("a:1", "b:2", "c:3", "d:4")).in(folder.resolve("cluster"))))
+                .contains("<b>Outage: </b>", ">normal, next primary<")
+                .containsPattern("aria-label=\"latency\"><path d=\"M[^M\"]+M[^M\"]+\"");
     }
 
     private static Descriptor founder(String name) {

@@ -1,6 +1,7 @@
 package io.pbft.replica.server.doctor;
 
 import io.pbft.protocol.Quorum;
+import io.pbft.protocol.membership.Members;
 import io.pbft.replica.StuckCall;
 import io.pbft.replica.server.doctor.Finding.Kind;
 import io.pbft.replica.server.status.DiskWatchdog;
@@ -15,6 +16,7 @@ import java.util.Set;
 import java.util.TreeMap;
 import java.util.TreeSet;
 import java.util.stream.Collectors;
+import java.util.stream.IntStream;
 
 /** Produces findings for replicas that are unreachable, halted or disconnected from each other. Not thread-safe. */
 final class AvailabilityChecks {
@@ -30,9 +32,9 @@ final class AvailabilityChecks {
     private AvailabilityChecks() {}
 
     /** Returns findings for the replicas that do not respond or that have halted. */
-    static List<Finding> checkReplicas(List<ProbeResult> probes) {
+    static List<Finding> checkReplicas(Members members, List<ProbeResult> probes) {
         AvailabilityChecks absences = new AvailabilityChecks();
-        probes.forEach(each -> absences.checkReplica(each, probes));
+        probes.forEach(each -> absences.checkReplica(each, probes, describeSuccessor(members, each, probes)));
         return absences.findings;
     }
 
@@ -84,23 +86,44 @@ final class AvailabilityChecks {
         findings.add(new Finding(false, summary, detail, advice));
     }
 
-    private void checkReplica(ProbeResult probe, List<ProbeResult> all) {
+    private void checkReplica(ProbeResult probe, List<ProbeResult> all, String successor) {
         if (probe.silent()) {
             addFinding(
                     Kind.STATUS_UNAVAILABLE.summary(probe.id()),
-                    "Probed at " + probe.address() + ": " + probe.problem() + ".",
+                    "Probed at " + probe.address() + ": " + probe.problem() + "." + successor,
                     "Check its load and retry. " + STUCK_HINT);
         } else if (probe.report() == null) {
             addFinding(
                     Kind.REPLICA_UNREACHABLE.summary(probe.id()),
-                    "Probed at " + probe.address() + ": " + probe.problem() + "." + describeConnectedPeers(probe, all),
+                    "Probed at " + probe.address() + ": " + probe.problem() + "." + describeConnectedPeers(probe, all)
+                            + successor,
                     unreachableRemedy(probe));
         } else if (Diagnosis.status(probe).halted() != null) {
             addFinding(
                     Kind.REPLICA_HALTED.summary(probe.id()),
-                    "Reported cause: " + Diagnosis.status(probe).halted(),
+                    (successor + " Reported cause: ").stripLeading()
+                            + Diagnosis.status(probe).halted(),
                     "Fix the cause and restart the replica normally.");
         }
+    }
+
+    /** An idle cluster keeps a failed primary, because only a waiting request starts a view change. */
+    private static String describeSuccessor(Members members, ProbeResult absent, List<ProbeResult> all) {
+        Map<Long, List<Integer>> votersByView = all.stream()
+                .filter(Diagnosis::isVoting)
+                .collect(Collectors.groupingBy(
+                        probe -> Diagnosis.status(probe).view(),
+                        Collectors.mapping(ProbeResult::id, Collectors.toList())));
+        return votersByView.entrySet().stream()
+                .filter(view -> view.getValue().size() >= members.quorum().quorum()
+                        && members.primary(view.getKey()) == absent.id())
+                .flatMap(view -> IntStream.range(1, members.ids().size())
+                        .mapToObj(later -> members.primary(view.getKey() + later))
+                        .filter(view.getValue()::contains))
+                .findFirst()
+                .map(next -> " It is the primary. If it is down, replica " + next
+                        + " takes over after a client's next write.")
+                .orElse("");
     }
 
     /** A replica dials its peers with lower IDs, so it can be connected to them although its own address is unreachable. */

@@ -88,7 +88,7 @@ public final class Diagnosis {
         diagnosis.checkQuorum();
         boolean statesDiffer = DivergenceChecks.isReported(cluster.quorum(), diagnosis.runningReplicas);
         diagnosis.findings.addAll(MarginChecks.of(cluster.quorum(), margin, diagnosis.runningReplicas, statesDiffer));
-        diagnosis.findings.addAll(AvailabilityChecks.checkReplicas(all));
+        diagnosis.findings.addAll(AvailabilityChecks.checkReplicas(diagnosis.members, all));
         diagnosis.findings.addAll(AvailabilityChecks.checkConnections(cluster.quorum(), diagnosis.runningReplicas));
         diagnosis.runningReplicas.forEach(diagnosis::checkReplica);
         diagnosis.checkViews();
@@ -183,7 +183,7 @@ public final class Diagnosis {
                         + " Otherwise retry, possibly from another machine."
                         + " Check the load on this machine with: uptime");
         findings.addAll(AvailabilityChecks.checkReplicas(
-                probes.stream().filter(probe -> !isUnresponsive(probe)).toList()));
+                members, probes.stream().filter(probe -> !isUnresponsive(probe)).toList()));
     }
 
     static boolean isVoting(ProbeResult probe) {

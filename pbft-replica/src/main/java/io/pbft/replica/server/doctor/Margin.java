@@ -22,7 +22,7 @@ import java.util.stream.Stream;
  * @param spare the margin, or -1 if no such group is a quorum
  * @param voters the voting replicas without a verdict
  * @param doubts the doubted links between those replicas
- * @param unobserved the voters whose COMMITs some other voter has not observed. They still count towards the margin
+ * @param unobserved the voters whose due COMMITs some other voter has not observed. They still count towards the margin
  */
 @JsonIgnoreProperties(ignoreUnknown = true)
 public record Margin(
@@ -73,23 +73,20 @@ public record Margin(
                         "About replica " + each.peer() + ", replica " + each.reporter() + " reports that " + each.text()
                                 + "."))
                 .toList();
-        // Nothing is missing before the first batch. A faulty replica cannot hide a batch that a correct one reports.
-        boolean isFresh =
-                running.stream().allMatch(probe -> Diagnosis.status(probe).lastExecuted() == 0);
         List<Integer> unobserved = ids.stream()
-                .filter(id -> !isFresh)
-                .filter(id -> voters.stream().anyMatch(probe -> probe.id() != id && !hasObservedCommit(probe, id)))
+                .filter(id -> voters.stream().anyMatch(probe -> probe.id() != id && lacksDueCommit(probe, id)))
                 .toList();
         int spare = largestGroup(ids, doubts, cluster.quorum().quorum()).size()
                 - cluster.quorum().quorum();
         return new Margin(Math.max(-1, spare), ids, verdicts, doubts, unobserved);
     }
 
-    private static boolean hasObservedCommit(ProbeResult reporter, int peer) {
+    private static boolean lacksDueCommit(ProbeResult reporter, int peer) {
         VoteReport votes = Objects.requireNonNull(reporter.report()).votes();
-        return votes != null
-                && votes.observations().stream()
-                        .anyMatch(each -> each.peer() == peer && each.type() == MessageType.COMMIT);
+        return votes == null
+                || (!votes.idlePeers().contains(peer)
+                        && votes.observations().stream()
+                                .noneMatch(each -> each.peer() == peer && each.type() == MessageType.COMMIT));
     }
 
     /**

@@ -67,7 +67,7 @@ public final class ClusterMonitor implements AutoCloseable {
     private static final Logger LOG = LoggerFactory.getLogger(ClusterMonitor.class);
     private static final long TICK_MILLIS = 250;
 
-    /** A ready replica polls only on every eighth tick. */
+    /** A ready replica polls the peers in its view only on every eighth tick. */
     private static final int TICKS_BETWEEN_POLLS = 8;
 
     private static final long REPORT_AGE_NANOS_MAX = TimeUnit.SECONDS.toNanos(5);
@@ -214,9 +214,10 @@ public final class ClusterMonitor implements AutoCloseable {
             quorumSinceNanos = nanoClock.getAsLong();
         }
         boolean ready = notReadyReason(status).isEmpty();
-        if (ticks++ % TICKS_BETWEEN_POLLS == 0 || !ready) {
-            for (int other : Stream.concat(status.connectedReplicas().stream(), awaitedLearners(status))
-                    .toList()) {
+        boolean pollsAll = ticks++ % TICKS_BETWEEN_POLLS == 0 || !ready;
+        for (int other : Stream.concat(status.connectedReplicas().stream(), awaitedLearners(status))
+                .toList()) {
+            if (pollsAll || (predatesView(other, status.view()) && !pendingNonces.containsKey(other))) {
                 long nonce = nanoClock.getAsLong();
                 pendingNonces.put(other, nonce);
                 sender.send(NodeId.replica(other), Lane.PRIORITY, StatusCodec.encodeRequest(nonce));
@@ -224,6 +225,15 @@ public final class ClusterMonitor implements AutoCloseable {
         }
         problemLog.logProblemChanges(status, probeResults(), nanoClock.getAsLong());
         divergence.update(divergentBatch.get());
+    }
+
+    /** Such a report would make a completed failover look like an outage until the next regular poll. */
+    private boolean predatesView(int peer, long view) {
+        return Optional.ofNullable(peerReports.get(peer))
+                .map(response -> response.report().status())
+                .filter(status -> status.view() < view
+                        || (status.view() == view && status.state().equals("VIEW_CHANGE")))
+                .isPresent();
     }
 
     /** Returns the collector whose report is included in the {@link #healthReport}. */

@@ -122,6 +122,15 @@ class DiagnosisTest {
     }
 
     @Test
+    void findingOfAnAbsentPrimaryNamesItsSuccessorWhileAQuorumRemains() {
+        seen.set(3, ProbeResult.unreachable(3, "host3", ProbeResult.NOT_CONNECTED));
+        assertThat(health().findings()).anyMatch(finding -> finding.how().contains("replica 0 takes over"));
+
+        seen.set(1, sighting(1, "NORMAL", 7, 0));
+        assertThat(health().findings()).noneMatch(finding -> finding.how().contains("takes over"));
+    }
+
+    @Test
     void oneUnreachableReplicaWarnsAndTwoBlock() {
         seen.set(3, ProbeResult.unreachable(3, "host3", ProbeResult.CONNECTION_REFUSED));
         assertThat(said())
@@ -166,7 +175,7 @@ class DiagnosisTest {
 
     private Finding unreachableFinding(String problem) {
         seen.set(3, ProbeResult.unreachable(3, "host3:7000", problem));
-        return AvailabilityChecks.checkReplicas(seen).get(0);
+        return AvailabilityChecks.checkReplicas(cluster.era().members(), seen).get(0);
     }
 
     @Test

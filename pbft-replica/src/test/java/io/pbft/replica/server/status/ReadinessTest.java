@@ -1,13 +1,19 @@
 package io.pbft.replica.server.status;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.mockito.Mockito.mock;
+import static org.mockito.Mockito.when;
 
+import io.pbft.protocol.NodeId;
 import io.pbft.protocol.Quorum;
 import io.pbft.protocol.membership.ServiceReport;
 import io.pbft.replica.server.DiskStatus;
 import io.pbft.replica.server.NewCluster;
 import io.pbft.replica.server.ReplicaStatus;
 import io.pbft.replica.server.net.ListenAddress;
+import io.pbft.replica.server.testing.HealthReports;
+import io.pbft.transport.InboundConnection;
+import java.io.IOException;
 import java.net.InetSocketAddress;
 import java.nio.file.Path;
 import java.util.ArrayList;
@@ -128,6 +134,39 @@ class ReadinessTest {
             assertThat(watch.healthReport().notReady()).contains("the status of its peers");
             seconds[0] = 66;
             assertThat(watch.healthReport().ready()).isTrue();
+        }
+    }
+
+    @Test
+    @Timeout(20)
+    void readyReplicaPollsAPeerAgainWhoseReportPredatesTheView(@TempDir Path folder) throws IOException {
+        List<Integer> polled = new ArrayList<>();
+        try (ClusterMonitor watch = new ClusterMonitor(
+                0,
+                NewCluster.at(List.of("a:1", "b:2", "c:3", "d:4")).in(folder),
+                (to, lane, frame) -> polled.add(to.index()),
+                () -> status("NORMAL", 2, 64),
+                folder,
+                () -> 0)) {
+            watch.tick();
+            for (int id = 1; id <= 2; id++) {
+                InboundConnection peer = mock();
+                when(peer.peer()).thenReturn(NodeId.replica(id));
+                ReplicaStatus status = status(id == 1 ? "NORMAL" : "VIEW_CHANGE", 2, 64);
+                watch.tryHandleFrame(
+                        peer, StatusCodec.encodeResponse(0, HealthReports.of(status, true, "", "1", 0, 0, List.of())));
+            }
+            while (!watch.healthReport().ready()) {
+                assertThat(Thread.interrupted()).as("timed out").isFalse();
+            }
+            polled.clear();
+
+            watch.tick();
+            watch.tick();
+
+            assertThat(polled)
+                    .as("a second request would discard the response to the first")
+                    .containsExactly(2);
         }
     }
 
