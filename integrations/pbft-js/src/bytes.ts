@@ -4,7 +4,7 @@ export type Bytes = Uint8Array<ArrayBuffer>;
 
 /** Joins bytes, and texts in UTF-8. */
 export function concat(...parts: (Uint8Array | string | number[])[]): Bytes {
-  const arrays = parts.map((part) => (typeof part === 'string' ? new TextEncoder().encode(part) : part));
+  const arrays = parts.map((part) => (typeof part === 'string' ? utf8(part) : part));
   const joined = new Uint8Array(arrays.reduce((size, array) => size + array.length, 0));
   let at = 0;
   for (const array of arrays) {
@@ -12,6 +12,13 @@ export function concat(...parts: (Uint8Array | string | number[])[]): Bytes {
     at += array.length;
   }
   return joined;
+}
+
+function utf8(text: string): Bytes {
+  if (!text.isWellFormed()) {
+    throw new TypeError('Cannot encode a string with a lone surrogate in UTF-8. Pass a Uint8Array instead.');
+  }
+  return new TextEncoder().encode(text);
 }
 
 export function equal(a: Uint8Array, b: Uint8Array): boolean {

@@ -25,7 +25,7 @@ export interface Failure {
   cause?: unknown;
 }
 
-/** The gateway refused a query or an event stream, or did not answer it in time. */
+/** The gateway refused a request, or did not answer it in time. */
 export class GatewayError extends PbftError {
   override name = 'GatewayError';
   /** The HTTP status of the last attempt, if it received a response. */
@@ -46,16 +46,13 @@ export class NotSentError extends GatewayError {
 }
 
 /** The operation may have been executed, or may be executed later. Call again only with the same idempotency key. */
-export class OutcomeUnknownError extends PbftError {
+export class OutcomeUnknownError extends GatewayError {
   override name = 'OutcomeUnknownError';
   readonly idempotencyKey: string;
-  /** The HTTP status of the last attempt, if it received a response. */
-  readonly status: number | undefined;
 
-  constructor(message: string, idempotencyKey: string, { status, cause }: Failure) {
-    super(message, cause === undefined ? {} : { cause });
+  constructor(message: string, idempotencyKey: string, failure: Failure) {
+    super(message, failure);
     this.idempotencyKey = idempotencyKey;
-    this.status = status;
   }
 }
 

@@ -17,7 +17,7 @@ import { decode, servicePath } from './payload.ts';
 const SILENCE_MILLIS_MAX = 45_000;
 
 export interface EventOptions extends Abortable {
-  /** The `place` of the last processed event, the `seq` of a query, 0 for all events, or 'now'. */
+  /** The `place` of the last processed event, the `seq` of a call or query, or 0 for all events. */
   after: string | number;
   /** Selects the events whose keys start with this prefix. */
   prefix?: string | Uint8Array | undefined;
@@ -37,8 +37,11 @@ export interface ServiceEvent<T> {
 }
 
 export async function* followEvents<T>(endpoint: Endpoint, service: string, options: EventOptions) {
-  if (!/^(now|\d+(\.\d+)?)$/.test(`${options?.after}`) || (typeof options.after === 'number' && options.after % 1)) {
-    throw new TypeError("Set after to the place of an event as a string, the seq of a query, 0 or 'now'.");
+  // The gateway's position "now" cannot be resumed if the connection breaks before the first message.
+  if (!/^\d+(\.\d+)?$/.test(`${options?.after}`) || (typeof options.after === 'number' && options.after % 1)) {
+    throw new TypeError(
+      'Set after to the place of an event as a string, to the seq of a query for all later events, or to 0.',
+    );
   }
   const { prefix = '', signal } = options;
   const route = `${servicePath(service)}/events?encoding=hex&prefix=${encodeParameter(concat(prefix))}&after=`;

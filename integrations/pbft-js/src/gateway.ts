@@ -71,7 +71,7 @@ export class Gateway {
     const failure = signal?.aborted ? { ...reply, cause: signal.reason } : reply;
     const subject = `the call of '${service}' at ${this.#endpoint.url}`;
     // An earlier call may have sent the caller's own key, unless that key belongs to a different request.
-    if (reply.status === 409 || !(reply.mayHaveExecuted || idempotencyKey)) {
+    if ((reply.status === 409 && reply.fields.outcome === 'rejected') || !(reply.mayHaveExecuted || idempotencyKey)) {
       throw new NotSentError(`Cannot complete ${subject}: ${reply.problem}. The call changed nothing.`, failure);
     }
     const remedy =

@@ -57,8 +57,9 @@ export async function readReply(response: Response): Promise<Reply> {
     fields,
     problem: `${fromProxy ? 'the response is not an answer of a gateway' : error} (HTTP ${status})`,
     retryable: [429, 503, 504].includes(status) || code === 'INDEX_BUILDING' || (fromProxy && status >= 500),
-    retryAfterMillis: 1000 * Number(response.headers.get('Retry-After')) || 0,
-    mayHaveExecuted: fromProxy ? status < 400 || status >= 500 : outcome !== 'rejected' && outcome !== 'failed',
+    retryAfterMillis: 1000 * Math.max(0, Number(response.headers.get('Retry-After'))) || 0,
+    // A proxy can send any status after it has forwarded the request.
+    mayHaveExecuted: outcome !== 'rejected' && outcome !== 'failed',
   };
 }
 
@@ -136,7 +137,8 @@ export class Endpoint {
     let mayHaveExecuted = false;
     for (let attempt = 0; reply.retryable && !deadline.aborted; attempt++) {
       const next = await this.open(route, deadline, post).then(readReply).catch(noReply);
-      mayHaveExecuted ||= next.mayHaveExecuted;
+      // The reason for an abort may be the error of a different connection.
+      mayHaveExecuted ||= next.mayHaveExecuted || (deadline.aborted && next.cause === deadline.reason);
       // The previous attempt explains more than one that the deadline interrupted.
       reply = attempt > 0 && deadline.aborted && next.status === undefined ? reply : next;
       if (reply.retryable) {

@@ -1,5 +1,5 @@
 import { check, VerificationError } from './errors.ts';
-import { type Abortable, Endpoint, encodeParameter } from './http.ts';
+import { type Abortable, Endpoint, encodeParameter, noReply } from './http.ts';
 import { encode, type Payload, servicePath } from './payload.ts';
 import { checkMaxAge, type Verified, Verifier } from './verifier.ts';
 
@@ -47,8 +47,9 @@ export class PublicGateway {
   async query<T = unknown>(service: string, request: Payload, options: PublicQueryOptions): Promise<Verified<T>> {
     checkMaxAge(options?.maxAgeMillis);
     const { maxAgeMillis, signal } = options;
-    const question = { service, request: encode(request), maxAgeMillis, client: this.#client, signal };
+    // The deadline also limits the verification, whose work the gateway chooses.
     const deadline = this.#endpoint.deadline(signal);
+    const question = { service, request: encode(request), maxAgeMillis, client: this.#client, signal: deadline };
     for (;;) {
       const fromEra = this.#verifier.era;
       const route = `${servicePath(service)}/queries?fromEra=${fromEra}`;
@@ -59,16 +60,18 @@ export class PublicGateway {
       if (reply.retryable || (reply.status !== 200 && reply.status !== 422)) {
         throw this.#endpoint.failure(`query '${service}'`, reply, signal);
       }
-      const { certificate, eras, erasError } = reply.fields as Record<string, string | undefined>;
-      check(certificate, 'it has no certificate. Check that the url belongs to a public gateway');
-      if (erasError !== undefined) {
-        await fetchEras(this.#endpoint, this.#verifier, signal);
-      }
+      check(reply.fields.certificate, 'it has no certificate. Check that the url belongs to a public gateway');
       try {
-        return await this.#verifier.verify<T>({ certificate, eras }, question);
+        if (reply.fields.erasError !== undefined) {
+          await fetchEras(this.#endpoint, this.#verifier, deadline);
+        }
+        return await this.#verifier.verify<T>(reply.fields, { ...question, kind: 'certificate' });
       } catch (error) {
+        if (deadline.aborted && error === deadline.reason) {
+          throw this.#endpoint.failure(`query '${service}'`, noReply(error), signal);
+        }
         // If the era has changed meanwhile, even a correct gateway's answer can be outdated.
-        if (!(error instanceof VerificationError) || this.#verifier.era === fromEra || deadline.aborted) {
+        if (!(error instanceof VerificationError) || this.#verifier.era === fromEra) {
           throw error;
         }
       }

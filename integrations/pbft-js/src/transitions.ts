@@ -17,9 +17,10 @@ const VOTE_FORMS = [
 ];
 
 /** Yields the links of an `.eras` file, each with the number of the era to which it leads. */
-export async function* readLinks(source: unknown): AsyncGenerator<{ toEra: number; link: Bytes }> {
+export async function* readLinks(source: unknown, signal: AbortSignal | undefined) {
   const file = new Reader(source, 'the history of eras');
   for await (const page of file.peek() === PAGE ? [file] : readPages(file)) {
+    signal?.throwIfAborted();
     check(page.u8() === PAGE, 'the history of eras has a page of an unknown type');
     for (const link of page.repeat(page.u32(LINKS_MAX), () => page.sized())) {
       const reader = new Reader(link, 'a transition');
@@ -37,7 +38,7 @@ async function* readPages(file: Reader): AsyncGenerator<Reader> {
 }
 
 /** Returns the next era, if a quorum of this era has signed the link. Does not check the approvals. */
-export async function followLink(era: Era, link: Bytes): Promise<Era> {
+export async function followLink(era: Era, link: Bytes, signal: AbortSignal | undefined): Promise<Era> {
   const subject = `the transition to era ${era.number + 1}`;
   const boundary = VOTE_FORMS.map((form) => readBoundary(era, link, form)).find((found) => found);
   check(boundary, `${subject} does not end with matching votes from a quorum of era ${era.number}`);
@@ -46,7 +47,7 @@ export async function followLink(era: Era, link: Bytes): Promise<Era> {
     const valid = key && (await isSigned(key, CHECKPOINT, era.id, statement, signature));
     check(valid, `${subject} has an invalid signature of replica ${replica}`);
   }
-  const plan = await findPlan(link.subarray(1, boundary.start), boundary.planDigest);
+  const plan = await findPlan(link.subarray(1, boundary.start), boundary.planDigest, signal);
   check(plan, `${subject} has a plan that its votes do not name`);
 
   const reader = new Reader(plan.subarray(8), subject);
@@ -89,9 +90,10 @@ function readBoundary(era: Era, link: Bytes, { flags, size }: { flags: number; s
 }
 
 /** Finds a plan's end by its digest, so that this package need not know every action that a proposal can contain. */
-async function findPlan(planAndApprovals: Bytes, digest: Bytes): Promise<Bytes | undefined> {
+async function findPlan(planAndApprovals: Bytes, digest: Bytes, signal: AbortSignal | undefined) {
   const lists = Array.from({ length: APPROVALS_MAX + 1 }, (_, approvals) => 4 + approvals * APPROVAL_BYTES);
   for (const suffix of [0, ...lists]) {
+    signal?.throwIfAborted();
     const plan = planAndApprovals.subarray(0, planAndApprovals.length - suffix);
     if (equal(await sha256(plan), digest)) {
       return plan;

@@ -3,7 +3,7 @@ import { type Era, formatTrust, parseTrust } from './era.ts';
 import { check, RejectedError, VerificationError } from './errors.ts';
 import { type Abortable, parseFields } from './http.ts';
 import { decode, encode, type Payload, servicePrefix } from './payload.ts';
-import { checkSignatures, type Proof, readProof } from './proof.ts';
+import { checkSignatures, type Kind, type Proof, readProof } from './proof.ts';
 import { followLink, readLinks } from './transitions.ts';
 
 const CLOCK_SKEW_MILLIS = 10_000;
@@ -30,6 +30,8 @@ export interface Question extends Abortable {
   maxAgeMillis: number;
   /** The ID of the client that must have asked. Set it if the result depends on the caller. */
   client?: number | undefined;
+  /** The default is 'receipt'. Choose 'certificate' only for a query, because a certificate proves no execution. */
+  kind?: Kind | undefined;
 }
 
 /** The signed contents of a receipt or certificate. */
@@ -75,15 +77,18 @@ export class Verifier {
    * @throws {VerificationError} if the answer proves neither
    */
   async verify<T = unknown>(answer: string | Evidence, question: Question): Promise<Verified<T>> {
-    const { service, client, maxAgeMillis, signal } = question;
+    const { service, client, maxAgeMillis, kind = 'receipt', signal } = question;
     const operation = concat(servicePrefix(service), encode(question.request));
     checkMaxAge(maxAgeMillis);
     signal?.throwIfAborted();
-    const { receipt, certificate, eras } = typeof answer === 'string' ? parseFields(answer) : answer;
-    const obstacle = await this.#follow(eras, signal);
-    check((receipt === undefined) !== (certificate === undefined), 'it must have either a receipt or a certificate');
-    const proof = receipt === undefined ? readProof('certificate', certificate) : readProof('receipt', receipt);
-    const { kind, leaf, result } = proof;
+    const fields = typeof answer === 'string' ? parseFields(answer) : answer;
+    const obstacle = await this.#follow(fields.eras, signal);
+    check(
+      fields[kind],
+      `it has no ${kind}. A command needs a receipt, and a certified query needs kind: 'certificate'`,
+    );
+    const proof = readProof(kind, fields[kind]);
+    const { leaf, result } = proof;
 
     await this.#checkOrigin(proof, maxAgeMillis, obstacle);
     signal?.throwIfAborted();
@@ -120,12 +125,12 @@ export class Verifier {
   /** Returns the reason why it stopped early. An answer from the era that it reached is valid nevertheless. */
   async #follow(eras: unknown, signal: AbortSignal | undefined): Promise<VerificationError | undefined> {
     try {
-      for await (const { toEra, link } of eras === undefined ? [] : readLinks(eras)) {
+      for await (const { toEra, link } of eras === undefined ? [] : readLinks(eras, signal)) {
         signal?.throwIfAborted();
         const known = this.#newest;
         if (toEra > known.number) {
           check(toEra === known.number + 1, `the transition to era ${known.number + 1} is missing`);
-          const next = await followLink(known, link);
+          const next = await followLink(known, link, signal);
           // A concurrent call may have moved on, and retired keys must not replace the era that it has proven.
           if (this.#newest === known) {
             this.#earlier.set(known.number, known);

@@ -49,7 +49,12 @@ test('a certificate does not prove that a command was rejected', async () => {
   const headers = { Authorization: `Bearer ${token}` };
   const answer = await fetch(`${url}/v1/services/agenda/queries?${new URLSearchParams({ request })}`, { headers });
   await assert.rejects(
-    new Verifier(genesis).verify(await answer.text(), { service: 'agenda', request, maxAgeMillis }),
+    new Verifier(genesis).verify(await answer.text(), {
+      service: 'agenda',
+      request,
+      maxAgeMillis,
+      kind: 'certificate',
+    }),
     {
       name: 'VerificationError',
       message: /only a receipt proves the outcome of a command/,
@@ -64,7 +69,7 @@ test('refusals of the gateway are final', async () => {
   });
   await gateway.call('count', '"first"', { idempotencyKey: 'order-1' });
   await assert.rejects(gateway.call('count', '"second"', { idempotencyKey: 'order-1' }), { name: 'NotSentError' });
-  await assert.rejects(gateway.events('missing', { after: 'now' }).next(), { name: 'GatewayError', status: 404 });
+  await assert.rejects(gateway.events('missing', { after: 0 }).next(), { name: 'GatewayError', status: 404 });
 });
 
 test('a call waits for the end of INDEX_BUILDING', async (t) => {

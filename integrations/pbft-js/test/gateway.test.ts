@@ -45,7 +45,8 @@ const FINAL: [string, Step[], object][] = [
   ['a rejection', [failed('NO_FUNDS')], { name: 'RejectedError', code: 'NO_FUNDS' }],
   ['a rejection after a broken connection', [broken, failed('NO_FUNDS')], { name: 'RejectedError' }],
   ['401', [refused(401)], { name: 'NotSentError', status: 401 }],
-  ["a proxy's 413", [proxy(413)], { name: 'NotSentError', status: 413 }],
+  ["a proxy's 403, which may replace an answer", [proxy(403)], { name: 'OutcomeUnknownError', status: 403 }],
+  ["a proxy's 409 after a broken connection", [broken, proxy(409)], { name: 'OutcomeUnknownError', status: 409 }],
   ['401 after a broken connection', [broken, refused(401)], { name: 'OutcomeUnknownError', status: 401 }],
   ['401 after 504', [unknown(504), refused(401)], { name: 'OutcomeUnknownError' }],
   ["the gateway's 500", [unknown(500)], { name: 'OutcomeUnknownError', status: 500 }],
@@ -79,6 +80,19 @@ test('aborted call reports whether it was sent', async (t) => {
   });
   await assert.rejects(call(), { name: 'NotSentError', cause: 'enough' });
   assert.equal(requests.length, 1);
+});
+
+test('aborted call stays unknown if the reason is a different connection that was refused', async (t) => {
+  const controller = new AbortController();
+  const { url } = await script(t, () => controller.abort(Object.assign(new Error(), { code: 'ECONNREFUSED' })));
+  await assert.rejects(new Gateway({ url, token }).call('bank', {}, controller), OutcomeUnknownError);
+});
+
+test('call that only met WRONG_LOG until its timeout is unknown, and reports the code', async (t) => {
+  const wrongLog: Step = (response) =>
+    json(504, { outcome: 'unknown', code: 'WRONG_LOG' })(response.setHeader('Retry-After', 60));
+  const gateway = new Gateway({ url: (await script(t, wrongLog)).url, token, timeoutMillis: 2_000 });
+  await assert.rejects(gateway.call('bank', {}), { name: 'OutcomeUnknownError', code: 'WRONG_LOG' });
 });
 
 test('call that only met temporary refusals until its timeout was not sent', async (t) => {
@@ -121,6 +135,14 @@ test('numbers keep their digits in both directions', async (t) => {
   assert.equal(requests[1]?.body, '[9007199254740991,-9007199254740993,1.1,1e-7,0.10000000000000000001,1e400,1.0E21]');
 });
 
+test('a field __proto__ and an escaped lone surrogate survive in both directions', async (t) => {
+  const text = '{"__proto__":{"a":9007199254740993},"b":"\\ud800","c":1e-400}';
+  const { url, requests } = await script(t, executed(text), executed('1'));
+  const gateway = new Gateway({ url, token });
+  await gateway.call('echo', (await gateway.call<object>('echo', {})).result);
+  assert.equal(requests[1]?.body, text);
+});
+
 test('invalid arguments fail before anything is sent', async (t) => {
   const { url, requests } = await script(t);
   const gateway = new Gateway({ url, token });
@@ -136,6 +158,9 @@ test('invalid arguments fail before anything is sent', async (t) => {
     () => gateway.call('bank', { weeks: new Map([['a', 1]]) }),
     () => gateway.call('bank', new ArrayBuffer(1)),
     () => gateway.call('bank', missing),
+    () => gateway.call('bank', '"\ud800"'),
+    () => gateway.events('bank', { after: 0, prefix: '\ud800' }).next(),
+    () => gateway.events('bank', { after: 'now' }).next(),
     () => gateway.call(missing, {}),
     () => gateway.call('../bank', {}),
     () => gateway.call('bank', {}, { idempotencyKey: '' }),
@@ -170,14 +195,14 @@ test('events resume after every kind of break, and end at a gap', async (t) => {
   );
   const places: string[] = [];
   const follow = async () => {
-    for await (const { place } of new Gateway({ url, token }).events('bank', { after: 'now', prefix: 'ä&+' })) {
+    for await (const { place } of new Gateway({ url, token }).events('bank', { after: 2, prefix: 'ä&+' })) {
       places.push(place);
     }
   };
   await assert.rejects(follow, { name: 'GapError', resumeAfter: '20' });
   assert.deepEqual(places, ['3.0', '3.1', '9.0']);
   const parameters = requests.map((request) => new URL(request.url, url).searchParams);
-  assert.equal(parameters.map((found) => found.get('after')).join(), 'now,3.0,3.0,8,8,8');
+  assert.equal(parameters.map((found) => found.get('after')).join(), '2,3.0,3.0,8,8,8');
   assert.equal(parameters[0]?.get('prefix'), 'ä&+');
 });
 

@@ -68,6 +68,26 @@ test('query fetches pages if the answer lacks transitions, until a page proves n
   assert.deepEqual(eras(), ['queries 0', 'eras 0', 'eras 2', 'eras 3']);
 });
 
+test('the timeout of a query also covers its pages of transitions', async (t) => {
+  const timeout = new AbortController();
+  t.mock.method(AbortSignal, 'timeout', () => timeout.signal, { times: 1 });
+  const late: Step = (response) => {
+    timeout.abort();
+    page('certificate-three-transitions')(response);
+  };
+  const { certificate } = vector('certificate-three-transitions').answer;
+  const { query, eras } = await connect(t, json(200, { certificate, erasError: 'too many' }), late);
+  await assert.rejects(query(), { name: 'GatewayError' });
+  assert.deepEqual(eras(), ['queries 0', 'eras 0']);
+});
+
+test('a negative Retry-After does not shorten the pause', async (t) => {
+  const timers = t.mock.method(globalThis, 'setTimeout');
+  const hurry: Step = (response) => json(429, {})(response.setHeader('Retry-After', -1));
+  await (await connect(t, hurry, answer('certificate-correct'))).query();
+  assert(timers.mock.calls.every((call) => Number(call.arguments[1]) > 0));
+});
+
 test('query asks again if the verifier has left the era of the answer meanwhile', async (t) => {
   const overtaken: Step = async (response) => {
     await verifier.follow(`${vector('certificate-three-transitions').answer.eras}`);

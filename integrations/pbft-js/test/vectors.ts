@@ -12,6 +12,7 @@ interface Vector {
   maxAgeMillis: number;
   client?: number;
   outcome?: 'failed';
+  kind: 'receipt' | 'certificate';
   valid: boolean;
   resultHex?: string;
 }
@@ -19,7 +20,10 @@ interface Vector {
 const file: { nowMillis: number; trusts: Record<string, object>; vectors: Vector[] } = JSON.parse(
   readFileSync(new URL('vectors.json', import.meta.url), 'utf8'),
 );
-export const { nowMillis, vectors } = file;
+export const { nowMillis } = file;
+export const vectors = file.vectors.map(
+  (found): Vector => ({ ...found, kind: found.name.startsWith('certificate') ? 'certificate' : 'receipt' }),
+);
 
 export function trust(name: string): object {
   return file.trusts[name] ?? assert.fail(`there is no trust file ${name}`);

@@ -1,4 +1,5 @@
 import assert from 'node:assert/strict';
+import { hash } from 'node:crypto';
 import { mock, test } from 'node:test';
 import { setImmediate } from 'node:timers/promises';
 import { RejectedError, VerificationError, Verifier } from '../src/index.ts';
@@ -29,6 +30,16 @@ test('the result comes from the signed bytes, whatever the other fields claim', 
   assert.deepEqual(result, { balance: 9007199254740993n, rate: 1.1 });
 });
 
+test('by default, a certificate proves neither that a request was executed nor that it was rejected', async () => {
+  for (const name of ['certificate-correct', 'certificate-failed']) {
+    const { answer, service, request, maxAgeMillis } = vector(name);
+    await assert.rejects(new Verifier(trust('era-0')).verify(answer, { service, request, maxAgeMillis }), {
+      name: 'VerificationError',
+      message: /it has no receipt/,
+    });
+  }
+});
+
 test('the files of a receipt and its eras verify as bytes', async () => {
   const later = vector('receipt-three-transitions');
   const [receipt, eras] = [later.answer.receipt, later.answer.eras].map((text) => Buffer.from(`${text}`, 'base64'));
@@ -45,10 +56,9 @@ test('a certificate fails if any one byte changes', async () => {
   }
 });
 
-test('text without exactly one proof in Base64 fails with a VerificationError', async () => {
+test('text without a proof in Base64 fails with a VerificationError', async () => {
   const correct = vector('certificate-correct');
-  const both = JSON.stringify({ ...correct.answer, ...vector('receipt-correct').answer });
-  for (const text of ['', '<html>', 'null', '{}', '{"certificate":7}', '{"receipt":null}', '{"receipt":"?"}', both]) {
+  for (const text of ['', '<html>', 'null', '{}', '{"certificate":7}', '{"certificate":null}', '{"certificate":"?"}']) {
     await assert.rejects(new Verifier(trust('era-0')).verify(text, correct), VerificationError, text);
   }
 });
@@ -115,4 +125,16 @@ test('follow reports an invalid transition, and stops when its signal aborts', a
   assert.equal(verifier.era, 0);
   await assert.rejects(verifier.follow(eras), /the transition to era 2 has an invalid signature/);
   assert.equal(verifier.era, 1);
+});
+
+test('follow stops hashing when its signal aborts, although no page has a transition', async (t) => {
+  const page = Buffer.of(67, 0, 0, 0, 0);
+  const framed = Buffer.concat([Buffer.of(0, 0, 0, page.length), page, hash('sha256', page, 'buffer')]);
+  const eras = Buffer.concat([...Array(100).fill(framed), Buffer.alloc(4)]);
+  const controller = new AbortController();
+  const digest = t.mock.method(crypto.subtle, 'digest');
+  const following = new Verifier(trust('era-0')).follow(eras, controller);
+  controller.abort();
+  await assert.rejects(following, { name: 'AbortError' });
+  assert(digest.mock.callCount() <= 1);
 });
