@@ -117,10 +117,13 @@ public final class Instrumenter {
             try {
                 return ClassRewriter.rewrite(classFile, type -> {
                     List<MethodNode> declared = List.copyOf(type.methods);
-                    Predicate<String> needsBridge =
-                            callee -> isSignature(callee, level) || findSized(callee, isInJar, classes, level) >= 0;
                     for (MethodNode method : declared) {
-                        method.instructions.forEach(node -> ClassRewriter.expandReference(type, node, needsBridge));
+                        method.instructions.forEach(node -> ClassRewriter.expandReference(
+                                type,
+                                node,
+                                callee -> isSignature(callee, level)
+                                        || findSized(callee, isInJar, classes, level) >= 0
+                                        || (feedsEndlessStream(node, level) && !callee.contains(".lambda$"))));
                     }
                     for (MethodNode method : type.methods) {
                         int count = overflows.getOrDefault(method.name + method.desc, 0);
@@ -144,6 +147,18 @@ public final class Instrumenter {
             }
         }
         return classFile;
+    }
+
+    /** The size of such a stream is the argument of a later {@code limit}, so each element must pass a probe. */
+    private static boolean feedsEndlessStream(AbstractInsnNode reference, int level) {
+        AbstractInsnNode next = reference.getNext();
+        while (next != null && next.getOpcode() < 0) {
+            next = next.getNext();
+        }
+        return JarBehavior.PRICED_SIZES.appliesAt(level)
+                && next instanceof MethodInsnNode call
+                && call.owner.startsWith("java/util/stream/")
+                && call.name.matches("generate|iterate");
     }
 
     /** Returns whether the method is as simple as an accessor. A lambda is not, because the JDK may call it endlessly. */

@@ -38,7 +38,7 @@ record SizedCall(Pattern owner, Pattern method, Formula formula, int bits, List<
         double units = switch (formula) {
             case COUNT -> x;
             case RANGE -> y - x;
-            case PRODUCT -> x * y;
+            case PRODUCT -> (first == null ? "null".length() : x) * y;
             case INDENT -> x + (first instanceof String text ? text.lines().count() * Math.max(0, y) : 0);
             case POWER -> multiplication(x * y);
             case DIGITS ->

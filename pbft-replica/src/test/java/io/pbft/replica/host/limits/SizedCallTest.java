@@ -33,6 +33,7 @@ class SizedCallTest {
         new StringBuilder().repeat('-', n);
         new StringBuilder().repeat("ab", n);
         new StringBuffer().repeat("ab", n);
+        new StringBuilder().repeat(null, n);
         new StringBuilder().setLength(n);
         new StringBuilder().ensureCapacity(n);
         Arrays.copyOf(new byte[1], n);
@@ -53,6 +54,9 @@ class SizedCallTest {
         LongStream.rangeClosed(-n, n).boxed().toList();
         Stream.of(1).gather(Gatherers.windowFixed(n)).toList();
         new Random(1).longs(n, 0, 5).toArray();
+        Operation.of(Bytes.EMPTY).newRandom().nextBytes(n);
+        Bytes.utf8("ab").slice(0, n);
+        Bytes.copyOf(new byte[1], 0, n);
         LocalDate.EPOCH.datesUntil(LocalDate.ofEpochDay(n)).toList();
         new DateTimeFormatterBuilder().padNext(n).appendLiteral('a').toFormatter().format(LocalDate.EPOCH);
         new BitSet(n);
@@ -105,7 +109,16 @@ class SizedCallTest {
         new Rows(0).addAll(list);
         """.lines().toList();
 
+    private static final List<String> ENDLESS = """
+        Stream.generate(ArrayList::new).limit(n).toList();
+        Stream.generate(Own::new).limit(n).toList();
+        LongStream.generate(new Random(1)::nextLong).limit(n).toArray();
+        IntStream.iterate(0, Math::incrementExact).limit(n).toArray();
+        Stream.iterate(LocalDate.EPOCH, LocalDate::from).limit(n).toList();
+        """.lines().toList();
+
     private static final List<String> UNCHANGED = """
+        Bytes.wrap(new byte[n]).slice(1, n);
         "ab".repeat(n);
         text.substring(1, n);
         text.substring(1);
@@ -124,14 +137,14 @@ class SizedCallTest {
     private static final String TRUNCATES = "var b = new StringBuilder().append(text); while (n > 0) b.setLength(--n);";
     private static final String FILLS = "var b = new Flags(); for (int i = 0; i < n; i++) b.set(i);";
 
-    private static final List<String> ALL = Stream.of(GROWING, COPYING, UNCHANGED, List.of(TRUNCATES, FILLS))
+    private static final List<String> ALL = Stream.of(GROWING, COPYING, ENDLESS, UNCHANGED, List.of(TRUNCATES, FILLS))
             .flatMap(List::stream)
             .distinct()
             .toList();
 
     private static final String SOURCE = """
         import java.math.*; import java.nio.*; import java.time.*; import java.time.format.*;
-        import java.util.*; import java.util.stream.*;
+        import java.util.*; import java.util.stream.*; import io.pbft.crypto.*; import io.pbft.replica.*;
         public class Calls {
             static final String text = "a".repeat(8_000);
             static final char[] chars = text.toCharArray();
@@ -227,6 +240,13 @@ class SizedCallTest {
     void copyIsPricedFromLevel8(String statement) {
         assertThat(steps(statement, 8_000, 7)).isLessThan(100);
         assertThat(steps(statement, 8_000, 8)).isBetween(1_000L, 33_000L);
+    }
+
+    @ParameterizedTest
+    @FieldSource("ENDLESS")
+    void eachElementOfAMethodReferenceIsPricedFromLevel8(String statement) {
+        assertThat(steps(statement, 8_000, 7)).isLessThan(1_000);
+        assertThat(steps(statement, 8_000, 8)).isGreaterThan(8_000);
     }
 
     @ParameterizedTest
