@@ -3,7 +3,9 @@ package io.pbft.audit.determinism;
 import io.pbft.audit.determinism.HandlerCode.Lambda;
 import io.pbft.audit.determinism.HandlerCode.Method;
 import io.pbft.replica.host.environment.JarEnvironment;
+import java.util.ArrayDeque;
 import java.util.Arrays;
+import java.util.Deque;
 import java.util.HashMap;
 import java.util.HashSet;
 import java.util.List;
@@ -21,6 +23,7 @@ import org.objectweb.asm.tree.AbstractInsnNode;
 import org.objectweb.asm.tree.FieldInsnNode;
 import org.objectweb.asm.tree.InvokeDynamicInsnNode;
 import org.objectweb.asm.tree.MethodInsnNode;
+import org.objectweb.asm.tree.TypeInsnNode;
 import org.objectweb.asm.tree.analysis.Analyzer;
 import org.objectweb.asm.tree.analysis.AnalyzerException;
 import org.objectweb.asm.tree.analysis.Frame;
@@ -37,12 +40,12 @@ final class FieldScan {
                     + "|com/google/common/(cache|collect)/.*)\\."
                     + "(add|put|remove|retain|replace|clear|compute|merge|push|pop|poll|offer|set|append|insert|delete"
                     + "|next(?!\\w+Bit)|getAnd|compareAnd|increment|decrement|update|accumulate|sort\\(|fill|flip)"
-                    + "|java/util/Collections\\.(reverse|shuffle|swap|rotate|copy)\\(");
+                    + "|java/util/(Collections\\.(reverse|shuffle|swap|rotate|copy)|BitSet\\.(and|andNot|x?or))\\(");
 
     /** The methods that return their first operand, a view of it, or one of its elements. */
     private static final Pattern PARTS = Pattern.compile("java/(util/(?!function/|stream/)[^.]*|lang/Iterable)\\."
-            + "(get(First|Last|OrDefault|Value)?|peek\\w*|values|\\w*([kK]ey|[eE]ntry)Set"
-            + "|\\w*[iI]terator|next|(sub|head|tail)(List|Map|Set)|requireNonNull)\\(");
+            + "(get(First|Last|OrDefault|Value)?|peek\\w*|values|\\w*([kK]ey|[eE]ntry)Set|[a-z]+Entry"
+            + "|\\w*[iI]terator|next|(sub|head|tail)(List|Map|Set)|requireNonNull|ofNullable|orElse\\w*)\\(");
 
     private sealed interface Holder {}
 
@@ -53,10 +56,14 @@ final class FieldScan {
 
     private record Summary(List<@Nullable Frame<SourceValue>> frames, Set<Holder> changed, Set<Holder> returned) {}
 
+    /** @param changedOperand the operand that a known method of a library changes, or -1 */
+    private record Callee(int changedOperand, boolean returnsPart, List<Method> all, List<Method> own) {}
+
     private final HandlerCode code;
     private final ClassHierarchy classes;
     private final JarEnvironment environment;
     private final Map<Method, Summary> summaries = new HashMap<>();
+    private final Map<String, Callee> callees = new HashMap<>();
 
     FieldScan(HandlerCode code, ClassHierarchy classes, JarEnvironment environment) throws AnalyzerException {
         this.code = code;
@@ -73,7 +80,7 @@ final class FieldScan {
                 for (AbstractInsnNode node : method.code().instructions) {
                     hasGrown |= summary(method).changed.addAll(changedBy(method, node));
                     if (node.getOpcode() == Opcodes.ARETURN) {
-                        hasGrown |= summary(method).returned.addAll(holders(method, node, 0, new HashSet<>()));
+                        hasGrown |= summary(method).returned.addAll(holders(method, node, 0));
                     }
                 }
             }
@@ -104,6 +111,19 @@ final class FieldScan {
                                 + "a field of an object that this lambda captures" + advice);
             }
         }
+        for (Method creator : code.setup) {
+            for (AbstractInsnNode node : creator.code().instructions) {
+                if (node.getOpcode() == Opcodes.NEW
+                        && !summaries.containsKey(creator)
+                        && code.handlersOf(((TypeInsnNode) node).desc)
+                                .anyMatch(handler -> summary(handler).changed.contains(new Parameter(0)))) {
+                    receiver.accept(
+                            creator.type().name,
+                            ClassScan.location(creator.type(), creator.code(), node) + "a field of this handler"
+                                    + advice);
+                }
+            }
+        }
     }
 
     private Summary summary(Method method) {
@@ -114,54 +134,62 @@ final class FieldScan {
         Set<Holder> changed = new HashSet<>();
         int opcode = node.getOpcode();
         if (node instanceof FieldInsnNode field && (opcode == Opcodes.PUTSTATIC || opcode == Opcodes.PUTFIELD)) {
-            boolean isInitial = opcode == Opcodes.PUTFIELD && method.code().name.equals("<init>");
-            return isInitial ? changed : holders(method, field, new HashSet<>());
+            if (opcode == Opcodes.PUTFIELD && method.code().name.equals("<init>")) {
+                return changed;
+            }
+            return isLasting(field) ? named(field) : holders(method, field, 0);
         } else if (opcode >= Opcodes.IASTORE && opcode <= Opcodes.SASTORE) {
-            return holders(method, node, 0, new HashSet<>());
+            return holders(method, node, 0);
         } else if (HandlerCode.asCall(node) instanceof MethodInsnNode call) {
             changedOperands(call)
                     .filter(index -> index < operandCount(node))
                     .forEach(index -> changed.addAll(
                             index == 0 && call.getOpcode() != Opcodes.INVOKESTATIC && code.isRetained(call.owner)
                                     ? Set.of(new Field("a field of " + ClassScan.shortName(call.owner)))
-                                    : holders(method, node, index, new HashSet<>())));
+                                    : holders(method, node, index)));
         }
         return changed;
     }
 
     private IntStream changedOperands(MethodInsnNode call) {
-        String member = declared(call);
-        if (member.startsWith("java/lang/System.arraycopy(")) {
-            return IntStream.of(2);
-        }
+        Callee callee = callee(call);
         // A library's object often fills a harmless cache.
-        return MUTATORS.matcher(member).lookingAt()
-                ? IntStream.of(0)
-                : callees(call)
-                        .filter(callee -> environment.isOwn(callee.type().name))
-                        .flatMap(callee -> summary(callee).changed.stream())
+        return callee.changedOperand >= 0
+                ? IntStream.of(callee.changedOperand)
+                : callee.own.stream()
+                        .flatMap(method -> summary(method).changed.stream())
                         .mapToInt(holder -> holder instanceof Parameter parameter ? parameter.index : -1)
                         .filter(index -> index >= (call.name.equals("<init>") ? 1 : 0));
     }
 
-    /** Omits the jar's implementations of the JDK's types, because a call through such a type rarely reaches them. */
-    private Stream<Method> callees(MethodInsnNode call) {
-        return call.owner.startsWith("java/") ? Stream.empty() : code.targets(call).stream();
+    private Callee callee(MethodInsnNode call) {
+        String named = call.owner + "." + call.name + call.desc;
+        return callees.computeIfAbsent(call.getOpcode() + named, _ -> {
+            // A call through a type of the JDK rarely reaches the jar's implementations of that type.
+            boolean isJdk = call.owner.startsWith("java/");
+            String member = isJdk
+                    ? named
+                    : classes.declarations(call.owner, call.name, call.desc)
+                            .findFirst()
+                            .orElse(named);
+            List<Method> targets = isJdk ? List.of() : code.targets(call);
+            int mutated = MUTATORS.matcher(member).lookingAt() ? 0 : -1;
+            return new Callee(
+                    member.startsWith("java/lang/System.arraycopy(") ? 2 : mutated,
+                    PARTS.matcher(member).lookingAt() && operandCount(call) > 0,
+                    targets,
+                    targets.stream()
+                            .filter(it -> environment.isOwn(it.type().name))
+                            .toList());
+        });
     }
 
-    private String declared(MethodInsnNode call) {
-        return call.owner.startsWith("java/")
-                ? call.owner + "." + call.name + call.desc
-                : classes.declarations(call.owner, call.name, call.desc)
-                        .findFirst()
-                        .orElse(call.owner + "." + call.name + call.desc);
+    private boolean isLasting(FieldInsnNode field) {
+        return field.getOpcode() <= Opcodes.PUTSTATIC || code.isRetained(field.owner);
     }
 
-    private Set<Holder> holders(Method method, FieldInsnNode field, Set<AbstractInsnNode> seen) {
-        boolean isStatic = field.getOpcode() == Opcodes.GETSTATIC || field.getOpcode() == Opcodes.PUTSTATIC;
-        if (!isStatic && !code.isRetained(field.owner)) {
-            return holders(method, field, 0, seen);
-        }
+    private static Set<Holder> named(FieldInsnNode field) {
+        boolean isStatic = field.getOpcode() <= Opcodes.PUTSTATIC;
         // Compilers and coverage tools put a dollar sign into the names of their caches.
         return isStatic && field.name.contains("$")
                 ? Set.of()
@@ -170,37 +198,44 @@ final class FieldScan {
     }
 
     /** Returns the fields and parameters through which the method may have obtained an operand of an instruction. */
-    private Set<Holder> holders(Method method, AbstractInsnNode node, int operand, Set<AbstractInsnNode> seen) {
-        Frame<SourceValue> frame =
-                summary(method).frames.get(method.code().instructions.indexOf(node));
+    private Set<Holder> holders(Method method, AbstractInsnNode node, int operand) {
         Set<Holder> found = new HashSet<>();
-        if (frame == null) {
-            return found;
-        }
-        for (AbstractInsnNode origin : frame.getStack(frame.getStackSize() - operandCount(node) + operand).insns) {
+        Set<AbstractInsnNode> seen = new HashSet<>();
+        // A long chain of calls would overflow the stack of a recursion.
+        Deque<AbstractInsnNode> pending = new ArrayDeque<>(origins(method, node, operand));
+        while (!pending.isEmpty()) {
+            AbstractInsnNode origin = pending.remove();
             if (!seen.add(origin)) {
                 continue;
             }
             if (origin instanceof Origins.Parameter parameter) {
                 found.add(new Parameter(parameter.position));
-            } else if (origin instanceof FieldInsnNode field) {
-                found.addAll(holders(method, field, seen));
-            } else if (origin.getOpcode() == Opcodes.AALOAD
+            } else if (origin instanceof FieldInsnNode field && isLasting(field)) {
+                found.addAll(named(field));
+            } else if (origin instanceof FieldInsnNode
+                    || origin.getOpcode() == Opcodes.AALOAD
                     || origin.getOpcode() == Opcodes.CHECKCAST
-                    || (origin instanceof MethodInsnNode call
-                            && PARTS.matcher(declared(call)).lookingAt()
-                            && operandCount(call) > 0)) {
-                found.addAll(holders(method, origin, 0, seen));
+                    || (origin instanceof MethodInsnNode call && callee(call).returnsPart)) {
+                pending.addAll(origins(method, origin, 0));
             } else if (origin instanceof MethodInsnNode call) {
-                callees(call)
-                        .flatMap(callee -> summary(callee).returned.stream())
-                        .forEach(holder -> found.addAll(
-                                holder instanceof Parameter parameter
-                                        ? holders(method, call, parameter.index, seen)
-                                        : Set.of(holder)));
+                for (Method target : callee(call).all) {
+                    for (Holder holder : summary(target).returned) {
+                        if (holder instanceof Parameter parameter) {
+                            pending.addAll(origins(method, call, parameter.index));
+                        } else {
+                            found.add(holder);
+                        }
+                    }
+                }
             }
         }
         return found;
+    }
+
+    private Set<AbstractInsnNode> origins(Method method, AbstractInsnNode node, int operand) {
+        Frame<SourceValue> frame =
+                summary(method).frames.get(method.code().instructions.indexOf(node));
+        return frame == null ? Set.of() : frame.getStack(frame.getStackSize() - operandCount(node) + operand).insns;
     }
 
     private static int operandCount(AbstractInsnNode node) {

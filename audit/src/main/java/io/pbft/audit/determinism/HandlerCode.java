@@ -42,8 +42,12 @@ final class HandlerCode {
     /** The lambdas of the setup that are handlers, or that handlers can call. */
     final List<Lambda> lambdas = new ArrayList<>();
 
+    /** The methods that set up the service, with the lambdas that they create. */
+    final List<Method> setup;
+
     private final ClassHierarchy classes;
     private final Map<String, List<Method>> byName;
+    private final Map<String, List<Method>> targets = new HashMap<>();
 
     /** The remaining lambdas of the setup, by their interface and its method. */
     private final Map<String, List<Lambda>> uncalled = new HashMap<>();
@@ -54,17 +58,18 @@ final class HandlerCode {
                 .flatMap(type -> type.methods.stream().map(code -> new Method(type, code)))
                 .toList();
         byName = all.stream().collect(Collectors.groupingBy(it -> it.code.name + it.code.desc));
-        for (Method method : withCallees(all.stream().filter(this::startsSetup))) {
+        setup = withCallees(all.stream().filter(this::startsSetup));
+        for (Method method : setup) {
             for (AbstractInsnNode node : method.code.instructions) {
                 if (node instanceof InvokeDynamicInsnNode dynamic && asCall(node) instanceof MethodInsnNode target) {
                     String receiver = receiverOf(node);
+                    String function = Type.getReturnType(dynamic.desc).getInternalName() + "." + dynamic.name;
                     Lambda lambda = new Lambda(method, dynamic, target);
                     // pbft calls the functions of tables too.
                     if (receiver.startsWith("io/pbft/replica/")
                             || HANDLER.matcher(target.desc).lookingAt()) {
                         lambdas.add(lambda);
-                    } else if (!RUNS_AT_ONCE.matcher(receiver).lookingAt()) {
-                        String function = Type.getReturnType(dynamic.desc).getInternalName() + "." + dynamic.name;
+                    } else if (!RUNS_AT_ONCE.matcher(receiver).lookingAt() && !isLocalHelper(method, node, function)) {
                         uncalled.computeIfAbsent(function, _ -> new ArrayList<>())
                                 .add(lambda);
                     }
@@ -74,6 +79,25 @@ final class HandlerCode {
         methods = withCallees(Stream.concat(
                 all.stream().filter(it -> HANDLER.matcher(it.code.desc).lookingAt()),
                 lambdas.stream().flatMap(lambda -> targets(lambda.target).stream())));
+    }
+
+    /** Returns whether a method stores a lambda in a variable, and calls a function of that type itself. */
+    private static boolean isLocalHelper(Method method, AbstractInsnNode lambda, String function) {
+        return lambda.getNext().getOpcode() == Opcodes.ASTORE
+                && Stream.of(method.code.instructions.toArray())
+                        .anyMatch(node ->
+                                node instanceof MethodInsnNode call && function.equals(call.owner + "." + call.name));
+    }
+
+    /** Returns the handlers of a class that replaces a lambda, such as an anonymous {@code BiFunction}. */
+    Stream<Method> handlersOf(String type) {
+        List<String> supertypes = classes.supertypes(type);
+        return supertypes.stream().anyMatch(name -> name.startsWith("java/util/function/"))
+                ? methods.stream()
+                        .filter(it -> supertypes.contains(it.type.name)
+                                && HANDLER.matcher(it.code.desc).lookingAt()
+                                && (it.code.access & Opcodes.ACC_STATIC) == 0)
+                : Stream.empty();
     }
 
     private boolean startsSetup(Method method) {
@@ -127,9 +151,12 @@ final class HandlerCode {
     /** Returns the methods of the jar that a call may run, including inherited ones and overrides. */
     List<Method> targets(MethodInsnNode call) {
         boolean isVirtual = call.getOpcode() != Opcodes.INVOKESTATIC && call.getOpcode() != Opcodes.INVOKESPECIAL;
-        return byName.getOrDefault(call.name + call.desc, List.of()).stream()
-                .filter(it -> classes.supertypes(call.owner).contains(it.type.name)
-                        || (isVirtual && classes.supertypes(it.type.name).contains(call.owner)))
-                .toList();
+        return targets.computeIfAbsent(
+                isVirtual + call.owner + "." + call.name + call.desc,
+                _ -> byName.getOrDefault(call.name + call.desc, List.of()).stream()
+                        .filter(it -> classes.supertypes(call.owner).contains(it.type.name)
+                                || (isVirtual
+                                        && classes.supertypes(it.type.name).contains(call.owner)))
+                        .toList());
     }
 }

@@ -56,6 +56,12 @@ class FieldScanTest {
         static long n; static final Object I = Index.of("i", Long.class, (Row r) -> ++n); | | the static field S.n
         { long[] last = {0}; onTimer(Row.class, (r, t) -> last[0]++); } | | a field of an object that this lambda
         { onTimer(Row.class, new Counter()::fire); } | | a field of an object that this lambda
+        { onTimer(Row.class, new Firing()); } | | a field of this handler
+        { onMigration(2, new Consumer<>() { int n; public void accept(Transaction t) { n++; } }); } | | a field of this
+        final TreeMap<Long, Counter> m = new TreeMap<>(); | m.firstEntry().getValue().next(); | the field S.m
+        final Map<Long, Counter> m = Map.of(); | Optional.ofNullable(m.get(1L)).orElseThrow().next(); | the field S.m
+        final BitSet used = new BitSet(); | used.or(new BitSet()); | the field S.used
+        final Counter ids = new Counter(); | var it = ids; LONG_CHAIN it.next(); | the field S.ids
         """.lines().toList();
 
     private static final String SERVICE = """
@@ -75,7 +81,12 @@ class FieldScanTest {
             static final Counter SHARED = new Counter();
             long count;
             public long next() { return ++count; }
+            Counter self() { return this; }
             void fire(S.Row row, Transaction tx) { next(); }
+        }
+        class Firing implements BiConsumer<S.Row, Transaction> {
+            final List<S.Row> fired = new ArrayList<>();
+            public void accept(S.Row row, Transaction tx) { fired.add(row); }
         }
         class Cache extends LinkedHashMap<String, String> {}
         class Lists {
@@ -119,6 +130,9 @@ class FieldScanTest {
         static { rate("a"); DIGITS.set('0', '9'); Arrays.setAll(WEIGHTS, i -> WEIGHTS[i]++); }
         private static void rate(String name) { RATES.put(name, BigDecimal.ONE); }
         private final Map<String, UnaryOperator<Basket>> rules = new TreeMap<>();
+        static { Consumer<String> define = name -> rate(name); define.accept("b"); }
+        static { List<String> all = new ArrayList<>(); Consumer<String> add = all::add; add.accept("b"); }
+        { onMigration(2, new Consumer<>() { public void accept(Transaction t) { new Firing().accept(null, t); } }); }
         private int limit;
         private int drawn;
         { configure(); }
@@ -193,7 +207,9 @@ class FieldScanTest {
         List<String> arguments = new ArrayList<>(
                 List.of("-proc:none", "-d", temp.resolve("classes").toString()));
         for (int i = 0; i < CHANGING.size(); i++) {
-            String[] parts = CHANGING.get(i).split("\\|", -1);
+            String[] parts = CHANGING.get(i)
+                    .replace("LONG_CHAIN", "it = it.self();".repeat(4_000))
+                    .split("\\|", -1);
             arguments.add(write("app" + i + "/S.java", SERVICE.formatted(String.valueOf(i), parts[0], parts[1])));
         }
         arguments.add(write("app/S.java", SERVICE.formatted("", ORDINARY_MEMBERS, ORDINARY_HANDLER)));
