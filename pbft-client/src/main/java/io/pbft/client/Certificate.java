@@ -60,6 +60,7 @@ public final class Certificate {
 
     /** Internal. Returns the fields in the layout of a receipt, which is never a valid one. */
     @ApiStatus.Internal
+    @SuppressWarnings("exports")
     public Receipt content() {
         return content;
     }
