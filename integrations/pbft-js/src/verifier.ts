@@ -99,10 +99,7 @@ export class Verifier {
     check(client === undefined || client === leaf.client, `it answers client ${leaf.client}, not client ${client}`);
     checkTime(proof, maxAgeMillis);
     if (leaf.outcome === 'FAILED') {
-      const rejection = new RejectedError(new TextDecoder().decode(result));
-      // A gateway could execute a command, and then obtain this certificate by sending it as a query.
-      check(kind === 'receipt' || rejection.code !== 'NOT_A_QUERY', 'only a receipt proves the outcome of a command');
-      throw rejection;
+      throw new RejectedError(new TextDecoder().decode(result));
     }
     check(leaf.outcome === 'EXECUTED', `the ${kind} has the outcome ${leaf.outcome}, which proves no execution`);
     const { timeMillis, seq, epoch, number } = leaf;

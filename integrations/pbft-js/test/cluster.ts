@@ -53,11 +53,10 @@ test('a certificate does not prove that a command was rejected', async () => {
       service: 'agenda',
       request,
       maxAgeMillis,
-      kind: 'certificate',
     }),
     {
       name: 'VerificationError',
-      message: /only a receipt proves the outcome of a command/,
+      message: /A command needs a receipt/,
     },
   );
 });

@@ -14,7 +14,6 @@ import io.pbft.protocol.ProtocolParameters;
 import io.pbft.protocol.ReplyLeaf;
 import io.pbft.protocol.proof.EraKeys;
 import io.pbft.protocol.proof.EraProofChain.ProofResponse;
-import io.pbft.protocol.service.Rejection;
 import io.pbft.support.CliException;
 import io.pbft.support.cluster.KnownEras;
 import io.pbft.support.text.Json;
@@ -39,11 +38,6 @@ record AnswerCheck(Optional<KnownEras> known, Optional<TrustFile> trust, Receipt
         /** A certificate describes the present, so it ranks after the start of every known era. */
         long seq() {
             return certificate.isPresent() ? Long.MAX_VALUE : content.leaf().seq();
-        }
-
-        /** Anyone who has executed a command can also obtain a certificate of its refusal as a query. */
-        boolean refusesCommand() {
-            return certificate.flatMap(read -> Answer.of(read).code()).equals(Optional.of(Rejection.NOT_A_QUERY));
         }
 
         /** A trust file has no parameters, so every verifier allows for the default clock skew. */
@@ -125,10 +119,7 @@ record AnswerCheck(Optional<KnownEras> known, Optional<TrustFile> trust, Receipt
         if (!verdict.valid() || contradiction.isPresent()) {
             return invalid(kind, verdict.valid() ? contradiction.get() : verdict.reason());
         }
-        if (question.hasRequest() && proof.refusesCommand()) {
-            return invalid(kind, "its request is a command, and only a receipt proves the outcome of a command");
-        }
-        return describe(proof, keys, question.mismatch(proof.content, now));
+        return describe(proof, keys, question.mismatch(proof.content, proof.certificate.isPresent(), now));
     }
 
     /** Selects the keys of the proof's era, or else those of a known era in which the signers have the same keys. */

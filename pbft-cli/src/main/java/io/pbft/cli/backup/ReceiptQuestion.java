@@ -46,8 +46,16 @@ final class ReceiptQuestion {
             description = "Require this outcome, such as failed (default with a request: executed).")
     private Optional<Outcome> outcome = Optional.empty();
 
+    @Option(names = "--query", description = "Accept a certificate, because the request is a query and not a command.")
+    private boolean isQuery;
+
     boolean isPresent() {
-        return service.isPresent() || hasRequest() || hasMaxAge() || client.isPresent() || outcome.isPresent();
+        return isQuery
+                || service.isPresent()
+                || hasRequest()
+                || hasMaxAge()
+                || client.isPresent()
+                || outcome.isPresent();
     }
 
     boolean hasRequest() {
@@ -59,8 +67,13 @@ final class ReceiptQuestion {
     }
 
     /** Returns the reason why a correctly signed receipt does not answer the question, or empty if it does. */
-    Optional<String> mismatch(Receipt receipt, Instant now) {
+    Optional<String> mismatch(Receipt receipt, boolean isCertificate, Instant now) {
         Optional<Bytes> request = request();
+        // A gateway could send the bytes of a command as a query, instead of executing it or after doing so.
+        if (isCertificate && request.isPresent() && !isQuery) {
+            return Optional.of(
+                    "only a receipt proves the outcome of a command. If your request is a query, add --query");
+        }
         // An administrator's operation never reaches a service, even if it has the bytes of a request.
         if ((service.isPresent() || request.isPresent())
                 && (receipt.leaf().client() >= Administrators.FIRST_ID

@@ -55,7 +55,7 @@ import picocli.CommandLine.Spec;
             "  pbft verify --config genesis.json --service bank --max-age 5m \\",
             "      --request-file transfer.json transfer.receipt",
             "  pbft verify --config genesis.json --trust trust.json --service bank \\",
-            "      --max-age 1m --client-id 3 --request-file query.json answer.json"
+            "      --query --max-age 1m --client-id 3 --request-file query.json answer.json"
         })
 public final class VerifyCommand implements Callable<Integer> {
     /** Two frames of the maximum size, plus a margin. */
@@ -130,9 +130,9 @@ public final class VerifyCommand implements Callable<Integer> {
             }
             if ((question.isPresent() || trust.file().isPresent())
                     && !(isAnswer || start.startsWith(RECEIPT_MAGIC) || Certificate.isCertificate(start))) {
-                throw CliException.usage("--service, --request, --request-file, --max-age, --client-id, --outcome and"
-                        + " --trust apply only to a receipt, a certificate or a gateway's answer, and " + input
-                        + " is not one");
+                throw CliException.usage("--service, --request, --request-file, --query, --max-age, --client-id,"
+                        + " --outcome and --trust apply only to a receipt, a certificate or a gateway's answer, and "
+                        + input + " is not one");
             }
             if (BackupCheck.isBackup(input, in)) {
                 return BackupCheck.verify(in, trust.forBackup(), err);

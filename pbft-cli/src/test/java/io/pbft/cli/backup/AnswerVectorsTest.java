@@ -98,6 +98,11 @@ class AnswerVectorsTest {
 
     /** Verifies an answer to the usual question of the vectors. */
     private CommandRun ask(Object answer, Object... options) throws IOException {
+        return askAboutCommand(
+                answer, Stream.concat(Stream.of("--query"), Stream.of(options)).toArray());
+    }
+
+    private CommandRun askAboutCommand(Object answer, Object... options) throws IOException {
         Path request = Files.writeString(
                 temp.resolve("request"),
                 vector("receipt-correct").get("request").asText());
@@ -146,6 +151,9 @@ class AnswerVectorsTest {
             Map.of("client", "--client-id=", "outcome", "--outcome=")
                     .forEach((field, option) ->
                             vector.optional(field).ifPresent(value -> words.add(option + value.asText())));
+            if (vector.get("name").asText().startsWith("certificate")) {
+                words.add("--query");
+            }
             CommandRun run = verify(words.toArray());
             String name = vector.get("name") + ": " + run.out() + run.err();
             boolean valid = vector.get("valid").asBoolean();
@@ -205,11 +213,13 @@ class AnswerVectorsTest {
         }
     }
 
-    /** A gateway can execute a command, and then send the same bytes as a certified read. */
+    /** A gateway can send the bytes of a command as a certified read, which a plain state machine may answer. */
     @Test
-    void certificateDoesNotProveThatACommandFailed() throws IOException {
-        Object answer = AnswerVectors.failure(true, "failed", "NOT_A_QUERY");
-        assertExit(ask(answer, "--config", genesis, "--outcome=failed"), 1, "only a receipt proves");
+    void certificateProvesNoOutcomeOfACommand() throws IOException {
+        Object refusal = AnswerVectors.failure(true, "failed", "NOT_A_QUERY");
+        assertExit(askAboutCommand(refusal, "--config", genesis, "--outcome=failed"), 1, "only a receipt proves");
+        assertExit(askAboutCommand(answer("certificate-correct"), "--config", genesis), 1, "add --query");
+        assertExit(askAboutCommand(answer("receipt-correct"), "--config", genesis), 0, "is valid");
     }
 
     @Test

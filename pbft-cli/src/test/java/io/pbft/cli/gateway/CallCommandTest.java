@@ -186,16 +186,17 @@ class CallCommandTest {
                         .out())
                 .contains("\"result\":[1]", "certificateFile")
                 .doesNotContain("seq");
-        assertThat(verifyWithJava(file, "--service=echo", "--request=[1]", "--max-age=1h", "--client-id=1")
+        assertThat(verifyWithJava(file, "--service=echo", "--request=[1]", "--query", "--max-age=1h", "--client-id=1")
                         .out())
                 .startsWith("The certificate is valid");
 
         assertThat(call("--service=echo", "--query", "--certificate", file, "false")
                         .exit())
                 .isEqualTo(1);
-        assertThat(verifyWithJava(file, "--service=echo", "--request=false").exit())
+        assertThat(verifyWithJava(file, "--service=echo", "--request=false", "--query")
+                        .exit())
                 .isEqualTo(1);
-        assertThat(verifyWithJava(file, "--service=echo", "--request=false", EXPECT_FAILURE)
+        assertThat(verifyWithJava(file, "--service=echo", "--request=false", "--query", EXPECT_FAILURE)
                         .exit())
                 .isZero();
     }
