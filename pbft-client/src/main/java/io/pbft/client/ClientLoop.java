@@ -129,6 +129,7 @@ final class ClientLoop implements Network.Listener, Following.SubscriptionContro
     private final AtomicBoolean passScheduled = new AtomicBoolean();
     private final List<FrameBacklog> frameBacklogs = new ArrayList<>();
     private final CompletableFuture<Integer> closeFuture = new CompletableFuture<>();
+    final CompletableFuture<Void> internalError = new CompletableFuture<>();
     private volatile boolean stopped;
 
     // The remaining fields are confined to the loop thread.
@@ -384,9 +385,7 @@ final class ClientLoop implements Network.Listener, Following.SubscriptionContro
             }
         } catch (RuntimeException | Error e) {
             LOG.error("{}: stopping the client after an internal error", config, e);
-            if (log != null) {
-                log.stopped(e);
-            }
+            internalError.completeExceptionally(e);
             stop(e);
         }
     }

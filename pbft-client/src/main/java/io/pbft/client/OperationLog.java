@@ -37,11 +37,6 @@ public interface OperationLog {
         return LogBinding.NO_LOG;
     }
 
-    /** Internal. Reports that an internal error stops the client, before its outstanding operations fail. */
-    @ApiStatus.Internal
-    @SuppressWarnings("exports")
-    default void stopped(Throwable cause) {}
-
     /** Internal. Logs the progress of one operation. */
     interface Entry {
         /** Internal. Logs the request in which the operation is about to be sent. */

@@ -483,6 +483,13 @@ public final class PbftClient implements AutoCloseable {
         return loop.connectedReplicas();
     }
 
+    /** Internal. Returns a future that fails if an internal error stops the client, before its outstanding calls fail. */
+    @ApiStatus.Internal
+    @SuppressWarnings("exports")
+    public CompletableFuture<Void> internalError() {
+        return loop.internalError;
+    }
+
     /** Closes the client within {@link ClientConfig#closeTimeout()}. */
     @Override
     public void close() {

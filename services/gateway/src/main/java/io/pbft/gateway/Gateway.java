@@ -201,7 +201,7 @@ public final class Gateway implements AutoCloseable {
 
     /** Returns a future that fails if the gateway can no longer store keys, its log is refused, or its client has stopped. */
     public CompletableFuture<Void> failure() {
-        return operations.map(KeyedOperations::failure).orElseGet(CompletableFuture::new);
+        return operations.map(KeyedOperations::failure).orElseGet(client::internalError);
     }
 
     /** Closes the client first, so that waiting requests still receive an answer. */

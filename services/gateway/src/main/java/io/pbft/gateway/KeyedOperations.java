@@ -139,11 +139,6 @@ public final class KeyedOperations implements AutoCloseable {
         public long id() {
             return claim.id;
         }
-
-        @Override
-        public void stopped(Throwable cause) {
-            abort(cause);
-        }
     }
 
     private final int keysMax;
@@ -199,7 +194,7 @@ public final class KeyedOperations implements AutoCloseable {
                     .computeIfAbsent(Objects.requireNonNull(sent.sentIn).position(), position -> new TreeMap<>())
                     .put(sent.number, sent);
         }
-        this.client = PbftClient.connectLogged(config, new ClientLog(this::logRequests));
+        this.client = connect(config, this::logRequests);
         this.recovery = DaemonThreads.create("gateway-recovery", () -> maintainBinding(config, unfinished));
         if (unfinished.isEmpty()) {
             recovered.complete(null);
@@ -207,6 +202,12 @@ public final class KeyedOperations implements AutoCloseable {
             LOG.info("Resuming {} operations that had no outcome when the gateway stopped", pending.size());
         }
         recovery.start();
+    }
+
+    private PbftClient connect(ClientConfig config, Supplier<CompletableFuture<?>> beforeSync) {
+        PbftClient connected = PbftClient.connectLogged(config, new ClientLog(beforeSync));
+        var _ = connected.internalError().whenComplete((_, cause) -> abort(cause));
+        return connected;
     }
 
     private void load(ClientConfig config, Bytes record, long position) {
@@ -317,8 +318,7 @@ public final class KeyedOperations implements AutoCloseable {
         if (recovered.isDone()) {
             return;
         }
-        try (PbftClient resumed =
-                PbftClient.connectLogged(config, new ClientLog(() -> CompletableFuture.completedFuture(null)))) {
+        try (PbftClient resumed = connect(config, () -> CompletableFuture.completedFuture(null))) {
             for (Map<Long, Pending> entries : requests.values()) {
                 LoggedRequest logged = entries.values().iterator().next().sentIn;
                 resumed.resubmit(Objects.requireNonNull(logged).request(), entries);
