@@ -64,8 +64,10 @@ class ParameterEncodingsTest {
                 Greeting.of(cluster, ExecutionParameters.of(0, 1, cluster.parameters()), GenesisRegistry.NONE);
 
         // The recorded cluster had no registry, so its greeting lists the clients instead.
+        // A peer ignores a key that it lacks, such as the announcement of certified reads.
         assertThat(greeting.encode().toUtf8().replaceAll("founders=.*\n", ""))
-                .isEqualTo(released(values + "-greeting.txt").replaceAll("(?m)^clients.*\n", ""));
+                .isEqualTo(
+                        "certifies=reads\n" + released(values + "-greeting.txt").replaceAll("(?m)^clients.*\n", ""));
     }
 
     @ParameterizedTest
