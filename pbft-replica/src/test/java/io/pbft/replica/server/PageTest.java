@@ -119,7 +119,7 @@ class PageTest {
                 """.formatted(id, state, role);
         HealthReport news = HealthReports.of(
                 ReplicaStatus.parse(status), notReady.isEmpty(), notReady, "1", 0, 1L << 40, List.of());
-        return ProbeResult.of(id, "host" + id + ":7000", news, 0, 1);
+        return ProbeResult.of(id, "host" + id + ":7000", news, -1, 1);
     }
 
     @Test
@@ -135,6 +135,7 @@ class PageTest {
                 .contains("The cluster is available and cannot lose another replica.")
                 .contains("Replica 3 is unreachable.", "It is the primary. If it is down, replica 0 takes over")
                 .contains("class=\"warn\"><b>Degraded: </b>", "<code>REPLICA_UNREACHABLE</code>")
+                .contains(">0.00 s<")
                 .contains("1,234,567", "1,099.5 GB", "<b id=\"latency\">25</b>", "&lt;b&gt;event&lt;/b&gt; stays text")
                 .contains(">not ready: &lt;i&gt;text&lt;/i&gt; stays text", "<div id=\"charter\" hidden")
                 .doesNotContain("LOG_LINE");
