@@ -31,20 +31,25 @@ function table(rows) {
 
 /** Moves the token from the link into this tab's storage. A cookie would also reach the other ports of the host. */
 function takeToken() {
-  // A browser encodes only some characters, so a token may also contain a plain +, & or %.
-  const token = location.hash.match(/^#token=(.+)/)?.[1].replace(/%[2-7][0-9a-f]/gi, escape => decodeURIComponent(escape));
-  if (token) {
-    sessionStorage.setItem('token', token);
-    history.replaceState(null, '', location.pathname);
-  }
+  const text = location.hash.match(/^#token=(.+)/)?.[1];
+  if (!text) return;
+  // An escape may come from an encoded link or from the browser, which encodes four characters, or be a part of the token.
+  const decode = escapes => text.replace(escapes, escape => decodeURIComponent(escape));
+  const candidates = new Set([decode(/%(?!20|7f)[2-7][0-9a-f]/gi), decode(/%(22|3C|3E|60)/g), text]);
+  sessionStorage.setItem('token', [...candidates].join(' '));
+  history.replaceState(null, '', location.pathname);
 }
 
 async function request(path, options) {
-  // A proxy may add the token itself, and need the header for its own login.
-  const token = sessionStorage.getItem('token');
-  const response = await fetch(path, {...options, headers: token ? {Authorization: 'Bearer ' + token} : {}});
+  let response;
+  for (const token of (sessionStorage.getItem('token') ?? '').split(' ')) {
+    // A proxy may add the token itself, and need the header for its own login.
+    response = await fetch(path, {...options, headers: token ? {Authorization: 'Bearer ' + token} : {}});
+    if (response.ok && token) sessionStorage.setItem('token', token);
+    if (response.status !== 401) break;
+  }
   if (response.status === 401) {
-    throw new Error('The token is missing or wrong. Append #token=TOKEN to the address of this page.'
+    throw new Error('The token is missing or wrong. Append #token=TOKEN, percent-encoded, to the address of this page.'
       + " By default, the token is in the file 'token' of the observer's data directory.");
   }
   if (!response.ok) throw new Error(await response.text());

@@ -154,11 +154,6 @@ public final class ObserverCommand implements Callable<Integer> {
     private int serve(Observer observer, InetSocketAddress address, Optional<ServerToken> given, LedgerFiles files)
             throws Exception {
         ServerToken token = given.orElseGet(() -> ServerToken.storedIn(data));
-        if (token.text().matches(".*(%[2-7]\\p{XDigit}|:~:).*")) {
-            throw CliException.usage(
-                    "cannot use " + token + ", because a browser would change its :~: or an escape such"
-                            + " as %41 in the link to the page. Create a new token with: openssl rand -hex 32");
-        }
         CompletableFuture<Void> ended = observer.start();
         return ShutdownSignal.runWithStopHook(
                 () -> {

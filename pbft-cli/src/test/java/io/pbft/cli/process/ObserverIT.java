@@ -256,7 +256,7 @@ class ObserverIT {
             try (Browser browser = new Browser(temp)) {
                 checkPage(browser, observer, receipt);
                 checkUnusualKeys(browser);
-                checkTokens(browser, observer);
+                checkTokens(browser);
             }
         }
     }
@@ -349,10 +349,11 @@ class ObserverIT {
         });
     }
 
-    /** Opens an observer whose token has every permitted character, and then stops it. */
-    private void checkTokens(Browser browser, RunningObserver source) throws Exception {
-        String token =
-                IntStream.rangeClosed('!', '~').mapToObj(Character::toString).collect(Collectors.joining());
+    /** Opens an observer whose token has every permitted character and looks percent-encoded, and then stops it. */
+    private void checkTokens(Browser browser) throws Exception {
+        String token = IntStream.rangeClosed('!', '~')
+                .mapToObj(Character::toString)
+                .collect(Collectors.joining("", "%41", "%7F"));
         Path file = Files.writeString(temp.resolve("token"), token);
         try (RunningObserver observer = observeVoters("unusual", client, "--token-file", file)) {
             for (String text : List.of(token, URLEncoder.encode(token, StandardCharsets.UTF_8))) {
@@ -365,20 +366,5 @@ class ObserverIT {
         assertThat(browser.evaluate("document.getElementById('head').innerText"))
                 .contains("Ledger root")
                 .doesNotContain("just now");
-
-        Files.writeString(file, TestToken.TEXT + "%41");
-        CommandRun refused = TestToken.run(
-                "observer",
-                "--data",
-                temp.resolve("refused"),
-                "--genesis",
-                genesisFile,
-                "--from",
-                source.url,
-                "--http",
-                "127.0.0.1:" + source.port,
-                "--token-file",
-                file);
-        assertThat(refused.err()).contains("a browser would change");
     }
 }
