@@ -547,12 +547,12 @@ final class OperationRunner {
     }
 
     private Input.Result runQuery(Effect.RunQuery query, StateView state) {
-        if (query.operation().equals(OwnRights.QUERY)) {
-            return new Input.Result(Outcome.EXECUTED, OwnRights.encode(query.permissions()));
-        }
         seq = query.seq();
         versions.useActiveJars();
         CallWork.ofThisThread().reset();
+        if (query.operation().equals(OwnRights.QUERY)) {
+            return new Input.Result(Outcome.EXECUTED, OwnRights.encode(query.permissions()));
+        }
         Operation operation = new Operation(
                 query.operation(),
                 query.client(),
@@ -566,7 +566,7 @@ final class OperationRunner {
                 query.ownership());
         OperationView view = new OperationView(store, false, new OperationView.EventBudget());
         view.readFrom(state);
-        // A gateway that needs no binding repeats this query, and its failure would fill the replica's log.
+        // Gateways repeat this query below feature level 8 too, and its failure would fill the replica's log.
         Consumer<OperationFailure> listener = query.operation().equals(LogBinding.QUERY) ? _ -> {} : onFailure;
         Input.Result result = runCatching(OperationFailure.Kind.QUERY, query.client(), listener, () -> {
             requireAvailable(operation);

@@ -12,6 +12,7 @@ import io.pbft.protocol.Outcome;
 import io.pbft.protocol.ReadLeaf;
 import io.pbft.protocol.Rights;
 import io.pbft.protocol.governance.Ownership;
+import io.pbft.protocol.membership.OwnRights;
 import io.pbft.protocol.message.CheckpointCertificate;
 import io.pbft.protocol.message.client.ReadReply;
 import io.pbft.protocol.message.client.ReadRequest;
@@ -21,6 +22,7 @@ import io.pbft.replica.StateMachine;
 import io.pbft.replica.core.Effect;
 import io.pbft.replica.core.Input;
 import io.pbft.replica.core.ResultBudget;
+import io.pbft.replica.limits.CallWork;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
@@ -234,6 +236,15 @@ class DriverReadsTest {
         DriverFixture bench = DriverFixture.emitting(searching, query, query);
         bench.driver.handle(TICK);
         assertThat(readReplies(bench)).hasSize(1);
+    }
+
+    @Test
+    void readOfOwnRightsIsNotChargedForTheWorkOfTheLastCall() {
+        Effect query = new Effect.RunQuery(1, 0, 4, 400, true, OwnRights.QUERY);
+        DriverFixture bench = DriverFixture.emitting(DriverFixture.IDLE, query, query);
+        CallWork.ofThisThread().addMetered(10_000_000, 0);
+        bench.driver.handle(TICK);
+        assertThat(readReplies(bench)).hasSize(2);
     }
 
     @Test
