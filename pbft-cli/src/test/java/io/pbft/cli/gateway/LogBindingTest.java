@@ -9,8 +9,10 @@ import io.pbft.cli.CommandRun;
 import io.pbft.cli.Eventually;
 import io.pbft.cli.Replicas;
 import io.pbft.client.ClientConfig;
+import io.pbft.client.OperationFailedException;
 import io.pbft.client.OperationLog;
 import io.pbft.client.PbftClient;
+import io.pbft.client.ReadMode;
 import io.pbft.client.Reply;
 import io.pbft.client.admin.AdminClient;
 import io.pbft.crypto.Bytes;
@@ -330,6 +332,21 @@ class LogBindingTest {
             Bytes get = new KvOperation.Get(Bytes.utf8("first")).encode();
             assertThat(open(client(6), name).submit(List.of("get"), get).join().kind())
                     .isEqualTo(Answer.Kind.EXECUTED);
+        }
+        assertThat(running.getLast().client().readWithoutOrdering(LogBinding.QUERY, PATIENT))
+                .as("no service receives the check of a read-only client")
+                .succeedsWithin(PATIENT)
+                .extracting(Reply::result)
+                .isEqualTo(Bytes.EMPTY);
+    }
+
+    @Test
+    void certifiedReadOfABindingFailsWithACertificate() {
+        try (PbftClient client = PbftClient.connect(client(0).withDeadline(Duration.ofSeconds(15)))) {
+            assertThatThrownBy(() -> client.query(LogBinding.QUERY, ReadMode.CERTIFIED))
+                    .isInstanceOfSatisfying(
+                            OperationFailedException.class,
+                            failure -> assertThat(failure.certificate()).isPresent());
         }
     }
 

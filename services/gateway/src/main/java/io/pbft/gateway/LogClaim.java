@@ -106,7 +106,7 @@ final class LogClaim {
         }
     }
 
-    /** Returns empty below feature level 8 and for a read-only client, because a service then receives the query. */
+    /** Returns empty for a read-only client, and below feature level 8, at which a service receives the query. */
     private static Optional<LogBinding> read(PbftClient client) {
         try {
             return LogBinding.decode(await(client.readWithoutOrdering(LogBinding.QUERY, DEADLINE))

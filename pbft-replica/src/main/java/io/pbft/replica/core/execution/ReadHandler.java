@@ -155,13 +155,12 @@ public final class ReadHandler {
             state.countIgnored(IgnoreReason.READ_FROM_INACTIVE_CLIENT);
             return;
         }
-        if (request.operation().equals(LogBinding.QUERY)
-                && state.clientTable.logs.appliesTo(registry.permissions(reader))) {
-            reply(
-                    NodeId.client(reader),
-                    request,
-                    state.clientTable.logs.of(reader).encode(),
-                    out);
+        Optional<Bytes> binding = request.operation().equals(LogBinding.QUERY)
+                        && request.certification().isEmpty()
+                ? state.clientTable.logs.answer(reader, registry.permissions(reader))
+                : Optional.empty();
+        if (binding.isPresent()) {
+            reply(NodeId.client(reader), request, binding.get(), out);
             return;
         }
         out.add(new Effect.RunQuery(

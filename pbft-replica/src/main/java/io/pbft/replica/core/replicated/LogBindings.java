@@ -32,7 +32,12 @@ public final class LogBindings {
         return isActive && !rights.readOnly();
     }
 
-    public LogBinding of(int client) {
+    /** Returns the result of {@link LogBinding#QUERY}, or empty if a service must receive it, as in release 0.10.0. */
+    public Optional<Bytes> answer(int client, Rights rights) {
+        return isActive ? Optional.of(appliesTo(rights) ? of(client).encode() : Bytes.EMPTY) : Optional.empty();
+    }
+
+    private LogBinding of(int client) {
         return byClient.getOrDefault(client, LogBinding.NONE);
     }
 
