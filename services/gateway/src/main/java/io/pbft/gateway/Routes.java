@@ -10,6 +10,7 @@ import io.pbft.client.Receipt;
 import io.pbft.client.Reply;
 import io.pbft.crypto.Bytes;
 import io.pbft.protocol.Place;
+import io.pbft.protocol.message.client.LogBinding;
 import io.pbft.support.cluster.ServiceProbe;
 import java.net.URI;
 import java.net.URLDecoder;
@@ -302,6 +303,11 @@ public final class Routes {
         Bytes payload = type.isEmpty() ? body : parse(400, () -> Payloads.withType(type, body));
         if (payload.size() > Payloads.bytesMax(prefix)) {
             throw new RequestException(413, "the operation has more than " + Payloads.bytesMax(prefix) + " bytes");
+        } else if (prefix.isEmpty() && payload.startsWith(LogBinding.QUERY)) {
+            // The gateway would send it with its log's ID, and so could take over without --replace-log.
+            throw new RequestException(
+                    403,
+                    "the name pbft.log is reserved for the gateway. To replace a log, start it with --replace-log");
         }
         return payload;
     }
