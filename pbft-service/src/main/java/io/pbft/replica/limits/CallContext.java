@@ -91,6 +91,11 @@ public interface CallContext extends FormatMeter.Call {
         return Long.MAX_VALUE;
     }
 
+    /** Returns the step limit of a jar's certified query, and a practically infinite number for any other call. */
+    default long loweredStepsMax() {
+        return Long.MAX_VALUE;
+    }
+
     /** Returns the steps of the call that are the same on every replica. */
     default long agreedSteps() {
         return 0;

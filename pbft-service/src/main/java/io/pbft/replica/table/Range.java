@@ -24,6 +24,9 @@ public final class Range<V> {
     /** Ends a page early, so that one client's costly rows cannot make it fail for all readers. */
     private static final long PAGE_STEPS_MAX = 600_000;
 
+    /** A page decodes for this fraction of a lowered limit, because reading and returning small rows costs several times more. */
+    private static final int LOWERED_LIMIT_DIVISOR = 10;
+
     /** Counts towards a page for each index entry that no longer belongs to a row. */
     private static final long LEFTOVER_STEPS = 1_000;
 
@@ -90,7 +93,8 @@ public final class Range<V> {
             throw new IllegalArgumentException("the limit of a page must be at least 1, not " + limit);
         }
         Bytes position = cursor.map(cursors()::decode).orElse(Bytes.EMPTY);
-        return read(view, position, limit, Table.ROW_BYTES_MAX, PAGE_STEPS_MAX);
+        long stepsMax = Math.min(PAGE_STEPS_MAX, CallContext.current().loweredStepsMax() / LOWERED_LIMIT_DIVISOR);
+        return read(view, position, limit, Table.ROW_BYTES_MAX, stepsMax);
     }
 
     private Cursors cursors() {

@@ -7,6 +7,8 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import io.pbft.client.Certificate;
+import io.pbft.client.PbftClient;
+import io.pbft.client.ReadMode;
 import io.pbft.client.admin.AdminClient;
 import io.pbft.crypto.Bytes;
 import io.pbft.gateway.testing.Caller;
@@ -15,8 +17,10 @@ import io.pbft.protocol.ProtocolParameters;
 import io.pbft.protocol.Rights;
 import io.pbft.protocol.membership.OwnRights;
 import io.pbft.protocol.message.CheckpointCertificate;
+import io.pbft.protocol.message.client.LogBinding;
 import io.pbft.protocol.service.Bundle;
 import io.pbft.protocol.service.Command;
+import io.pbft.protocol.service.Page;
 import io.pbft.protocol.service.Query;
 import io.pbft.protocol.service.Rejection;
 import io.pbft.protocol.service.Traced;
@@ -25,6 +29,7 @@ import io.pbft.replica.ledger.HeadFrames;
 import io.pbft.replica.server.ReplicaFolder;
 import io.pbft.replica.service.PinnedJar;
 import io.pbft.replica.service.TypedService;
+import io.pbft.replica.table.Index;
 import io.pbft.replica.table.Table;
 import io.pbft.support.CliException;
 import io.pbft.support.text.Json;
@@ -41,6 +46,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
+import java.util.Collections;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
@@ -80,10 +86,27 @@ class PublicGatewayTest {
 
         record Secret() implements Query<String> {}
 
+        record Note(int id, List<Integer> values) {}
+
+        record AddNotes(int rows, int values) implements Command<Integer> {}
+
+        record ListNotes(Optional<String> cursor) implements Query<Page<Note>> {}
+
+        private static final Index<Note> BY_SIZE =
+                Index.of("size", Integer.class, note -> note.values().size());
+        private static final Table<Integer, Note> NOTES =
+                Table.of("notes", Note.class, Integer.class, Note::id, BY_SIZE);
         private static final Table<String, Item> ITEMS = Table.of("items", Item.class, String.class, Item::id);
 
         public Shop() {
-            super("shop", ITEMS);
+            super("shop", ITEMS, NOTES);
+            onCommand(AddNotes.class, (add, tx) -> {
+                for (int id = 0; id < add.rows(); id++) {
+                    NOTES.put(tx, new Note(id, Collections.nCopies(add.values(), 1)));
+                }
+                return add.rows();
+            });
+            onQuery(ListNotes.class, (list, view) -> NOTES.rowsBy(BY_SIZE).page(view, list.cursor(), 1_000));
             onCommand(Put.class, (put, tx) -> ITEMS.put(tx, put.item()));
             onQuery(Get.class, (get, view) -> ITEMS.require(view, get.id()));
             onQuery(Secret.class, (secret, view) -> "swordfish");
@@ -240,6 +263,35 @@ class PublicGatewayTest {
             return Files.exists(file) ? HeadFrames.decode(Bytes.wrap(Files.readAllBytes(file))) : Optional.empty();
         } catch (IOException e) {
             throw new UncheckedIOException(e);
+        }
+    }
+
+    @Test
+    void certifiedPageEndsBeforeItsStepLimit() throws IOException {
+        PbftClient client = cluster.client(0);
+        Bytes shop = Payloads.prefix("shop");
+        client.call(shop.concat(TypedOperations.encode(new Shop.AddNotes(1_000, 0))));
+        client.call(shop.concat(TypedOperations.encode(new Shop.AddNotes(40, 300))));
+        int rows = 0;
+        Optional<String> cursor = Optional.empty();
+        do {
+            Bytes list = shop.concat(TypedOperations.encode(new Shop.ListNotes(cursor)));
+            JsonNode page =
+                    Json.parse(client.query(list, ReadMode.CERTIFIED).result().toUtf8());
+            rows += page.get("rows").size();
+            cursor = Optional.ofNullable(page.path("next").textValue());
+        } while (cursor.isPresent());
+        assertThat(rows).isEqualTo(1_000);
+    }
+
+    @Test
+    void callerCannotReadOrReplaceTheBindingOfTheLog() throws IOException {
+        start(WRITER, false);
+        for (String path : List.of("/v1/operations", "/v1/queries")) {
+            for (Bytes body : List.of(LogBinding.NONE.encode(), LogBinding.QUERY)) {
+                assertThat(statusAndCaching(post(path, body).header("Authorization", GatewayFixture.BEARER)))
+                        .isEqualTo("403 no-store");
+            }
         }
     }
 

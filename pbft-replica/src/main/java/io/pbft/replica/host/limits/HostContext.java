@@ -131,6 +131,11 @@ public final class HostContext implements CallContext {
     }
 
     @Override
+    public long loweredStepsMax() {
+        return meter.isLimited() ? stepsMax : NO_STEP_LIMIT;
+    }
+
+    @Override
     public long agreedSteps() {
         return meter.agreedSteps;
     }
