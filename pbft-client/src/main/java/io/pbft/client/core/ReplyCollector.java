@@ -181,6 +181,8 @@ final class ReplyCollector {
                     outstanding.failAll(out);
                 }
             }
+            // Only a certified read is refused for its time.
+            case CLOCK_SKEW -> {}
         }
     }
 }
