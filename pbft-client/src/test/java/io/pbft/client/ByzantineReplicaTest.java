@@ -20,6 +20,7 @@ import java.net.InetAddress;
 import java.net.ServerSocket;
 import java.net.Socket;
 import java.util.ArrayList;
+import java.util.EnumSet;
 import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.atomic.AtomicInteger;
@@ -226,7 +227,8 @@ class ByzantineReplicaTest {
             assertThat(written.result()).isEqualTo(TestCluster.reverse(operation));
             assertThat(written.receipt().orElseThrow().verify(CLUSTER.config(), TestCluster.SCHEME))
                     .isEqualTo(new Receipt.Verdict(true, ""));
-            for (ReadMode mode : ReadMode.values()) {
+            // These fake replicas certify nothing. CertifiedReadSimulationTest has the liars for that mode.
+            for (ReadMode mode : EnumSet.complementOf(EnumSet.of(ReadMode.CERTIFIED))) {
                 assertThat(client.query(operation, mode).result()).isEqualTo(TestCluster.reverse(operation));
             }
         }
