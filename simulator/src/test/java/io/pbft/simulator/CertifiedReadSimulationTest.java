@@ -87,13 +87,14 @@ class CertifiedReadSimulationTest {
     @ValueSource(
             strings = {
                 "--byzantine 3=mute",
+                "--byzantine 3=lie-read",
                 "--byzantine 1=mute --topology wan5",
                 "--byzantine 1=lie-read --topology wan5"
             })
     void readOfAResultThatChangesInEveryBatchDoesNotStarve(String faults) {
         HotCounter counter = new HotCounter();
         String line = "--certified-reads --clients " + HotCounter.CLIENTS
-                + " --ops 800 --think 1ms --parameters batchOperationsMax=1 " + faults;
+                + " --ops 1600 --think 1ms --parameters batchOperationsMax=1 " + faults;
 
         SimResult result = Simulation.run(SimOptions.parse(List.of(line.split(" "))), false, _ -> counter);
 

@@ -38,7 +38,7 @@ class DetectionTableTest {
             entry("false-outlines", "--spread 1"),
             entry("lie-outcome", "--confirm-outcomes"),
             entry("lie-events", "--parameters eventBytesMax=65536"),
-            entry("conflicting-view-change", "--stop 0@580 --restart 0@2000"),
+            entry("conflicting-view-change", "--feature-level 7 --stop 0@580 --restart 0@2000"),
             entry("bad-new-view", "--stop 0@580 --restart 0@2000"));
 
     private static final String REPLACED =

@@ -1,6 +1,7 @@
 package io.pbft.simulator;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.within;
 
 import io.pbft.protocol.MessageType;
 import io.pbft.protocol.membership.Feature;
@@ -85,9 +86,10 @@ class FeatureCampaignTest {
     }
 
     @Test
-    void twoFifthsOfTheSeedsConfirmOutcomes() {
+    void twoThirdsOfTheSeedsFromLevel5OnConfirmOutcomes() {
+        double eligible = (FeatureLevel.NEWEST - 4.0) / FeatureLevel.SUPPORTED.size();
         assertThat(runsWith("--confirm-outcomes").count() / (double) seeds().count())
-                .isBetween(0.35, 0.46);
+                .isCloseTo(eligible * 2 / 3, within(0.05));
     }
 
     @Test

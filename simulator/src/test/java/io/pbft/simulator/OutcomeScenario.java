@@ -54,14 +54,14 @@ public final class OutcomeScenario {
     private int highestVersion = 1;
     private int count;
 
-    private OutcomeScenario(long seed) {
+    private OutcomeScenario(long seed, int level) {
         random = new Random(SplitMix64.mix(seed, 2));
         fault = Fault.values()[Math.floorMod(seed, Fault.values().length)];
         String options = List.of("", " --disk-latency 1ms..20ms", " --drop 0.05 --reorder 0.2 --gst 5s")
                 .get(random.nextInt(3));
         cluster = new RepairCluster(
                 "--seed " + seed + options,
-                FeatureLevel.NEWEST,
+                level,
                 (version, node) -> new RandomService(
                         () -> deviates(node), () -> highestVersion = Math.max(highestVersion, version)));
         repairs = new OutcomeRepairs(cluster, random);
@@ -70,13 +70,13 @@ public final class OutcomeScenario {
 
     /** Returns the first violation as {@code CHECK: TEXT}, or an empty string if the run passed. */
     public static String firstViolation(long seed) {
-        return firstViolation(seed, () -> {});
+        return firstViolation(seed, FeatureLevel.NEWEST, () -> {});
     }
 
     /** @param onRepaired runs whenever the cluster has stopped and continues after a repair */
-    static String firstViolation(long seed, Runnable onRepaired) {
+    static String firstViolation(long seed, int level, Runnable onRepaired) {
         try {
-            new OutcomeScenario(seed).run(onRepaired);
+            new OutcomeScenario(seed, level).run(onRepaired);
             return "";
         } catch (Violation violation) {
             return violation.getMessage();

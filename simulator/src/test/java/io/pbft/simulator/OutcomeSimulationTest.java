@@ -38,10 +38,13 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
 class OutcomeSimulationTest {
-    private static void assertSeedsPass(LongStream seeds) {
+    /** A run depends on the cluster's ID, and so a seed reaches its recorded situation only at this feature level. */
+    private static final int RECORDED_LEVEL = 7;
+
+    private static void assertSeedsPass(int level, LongStream seeds) {
         AtomicInteger repairs = new AtomicInteger();
-        assertThat(seeds.mapToObj(seed ->
-                                "seed " + seed + ": " + OutcomeScenario.firstViolation(seed, repairs::incrementAndGet))
+        assertThat(seeds.mapToObj(seed -> "seed " + seed + ": "
+                                + OutcomeScenario.firstViolation(seed, level, repairs::incrementAndGet))
                         .filter(result -> !result.endsWith(": ")))
                 .isEmpty();
         assertThat(repairs).hasPositiveValue();
@@ -50,34 +53,34 @@ class OutcomeSimulationTest {
     @Test
     @Tag("slow")
     void noAcknowledgedResultIsContradictedOrLost() {
-        assertSeedsPass(LongStream.rangeClosed(1, 10));
+        assertSeedsPass(FeatureLevel.NEWEST, LongStream.rangeClosed(1, 10));
     }
 
     @Test
     @Tag("long")
     void noAcknowledgedResultIsContradictedOrLostInManySeeds() {
-        assertSeedsPass(LongStream.rangeClosed(11, Long.getLong("outcome.seeds", 200)));
+        assertSeedsPass(FeatureLevel.NEWEST, LongStream.rangeClosed(11, Long.getLong("outcome.seeds", 200)));
     }
 
     /** A replica has missed the certificate of one outcome, deviated in the next, and then executed an unchained batch. */
     @Test
     @Tag("slow")
     void repairDropsADeviationThatFollowsACertifiedOutcome() {
-        assertSeedsPass(LongStream.of(72));
+        assertSeedsPass(RECORDED_LEVEL, LongStream.of(72));
     }
 
     /** A replica that lags behind a jar's activation has accepted an earlier repair, and so cannot catch up. */
     @Test
     @Tag("slow")
     void laggingReplicaAcceptsARepairThatDropsOnlyHeldResults() {
-        assertSeedsPass(LongStream.of(266));
+        assertSeedsPass(RECORDED_LEVEL, LongStream.of(266));
     }
 
     /** The planner runs on the only replica that has confirmed the last batch, so it finds no batch to drop. */
     @Test
     @Tag("slow")
     void repairAfterTheLastCertifiedOutcomeNeedsNoPermission() {
-        assertSeedsPass(LongStream.of(374));
+        assertSeedsPass(RECORDED_LEVEL, LongStream.of(374));
     }
 
     @Test

@@ -16,6 +16,10 @@ import org.junit.jupiter.api.Test;
 class ReplayedTransferTest {
     private static final String SLOW_TRANSFER = " --crash 3@100 --restart 3@1500 --slow-disk 3@1500..4000";
 
+    /** Few runs let the cluster outrun a learner, and a run depends on the feature level. */
+    private static final String SLOW_LEARNER =
+            " --feature-level 7 --ops 600 --replace-replica 3@1000 --drop-type state-nodes=0.5";
+
     private static SimResult run(String options) {
         return run(1, 0, options);
     }
@@ -55,13 +59,13 @@ class ReplayedTransferTest {
 
     @Test
     void learnerDoesNotReportAStableCheckpointThatItsReplayDiscards() {
-        SimResult result = run(6, 0.2, " --ops 600 --replace-replica 3@1000 --drop-type state-nodes=0.5");
+        SimResult result = run(6, 0.2, SLOW_LEARNER);
         assertReached(result, TRANSFER_REPLAYED, ERA_CHANGE);
     }
 
     @Test
     void learnerReplaysUntilItIsReady() {
-        SimResult result = run(" --ops 600 --replace-replica 3@1000 --drop-type state-nodes=0.5");
+        SimResult result = run(SLOW_LEARNER);
         assertReached(result, TRANSFER_REPLAYED, ERA_CHANGE);
     }
 }

@@ -13,7 +13,7 @@ class StorageQuotasTest {
             strings = {
                 "--seed 1 --set-quota 2@0ms",
                 "--seed 2 --crash 0@200ms --restart 0@900ms",
-                "--seed 3 --lose-disk 2@300ms --rotate-replica 1@400ms"
+                "--seed 3 --feature-level 7 --lose-disk 2@300ms --rotate-replica 1@400ms"
             })
     void quotasMatchTheModel(String faults) {
         String options = "--clients 3 --ops 90 --think 20 --set-quota 0@0ms --set-quota 1@100ms " + faults;

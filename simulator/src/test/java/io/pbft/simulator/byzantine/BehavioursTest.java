@@ -323,7 +323,8 @@ class BehavioursTest {
     @Test
     void corruptStateChunksAreRejected() {
         // Replica 3 misses several checkpoints and has to fetch the state, first from the Byzantine replica.
-        SimResult result = run("--seed 38 --ops 96 --byzantine 0=bad-state-chunk --crash 3@50 --restart 3@700");
+        SimResult result =
+                run("--seed 38 --feature-level 7 --ops 96 --byzantine 0=bad-state-chunk --crash 3@50 --restart 3@700");
         assertThat(result.verdict()).isEqualTo(SimResult.Verdict.OK);
         List<String> lies = events(result, "lie", "bad-state-chunk");
         assertThat(lies).isNotEmpty().allMatch(line -> line.contains("\"b\":3,"));

@@ -61,7 +61,8 @@ class FaultExampleTest {
     void faultActsInItsExample(String key) {
         SimResult result = run(FaultExample.of(key).options());
         assertThat(result.runEvents().faults())
-                .anyMatch(fault -> fault.option().startsWith(key.replace("reply_root", "reply")))
+                .anyMatch(fault -> fault.option()
+                        .startsWith(key.replace("reply_root", "reply").replace("read_root", "certified_reply")))
                 .allMatch(RequestedFault::acted);
         // The current keys of a quorum are enough to forge decisions.
         assertThat(result.violations().isEmpty()).as("%s", result.violations()).isNotEqualTo(key.equals("--break-in"));

@@ -241,7 +241,7 @@ class RunSummaryTest {
     @CsvSource({
         "--byzantine 0=wrong-digest, rejected messages from replica 0 (digest mismatch)",
         "--rotate-replica 2@100, started era 1",
-        "--rotate-replica 2@60, abandoned when their client restarted",
+        "--feature-level 7 --rotate-replica 2@60, abandoned when their client restarted",
         "--byzantine 0=lie-reply --trust-replica 0@0, Clients trust a faulty replica",
         "--byzantine 0=lie-reply --byzantine 1=lie-reply, check \"linearizability\" failed",
         "--break-in 1@100 --break-in 2@100 --break-in 3@100, stolen keys of a quorum",
