@@ -35,13 +35,13 @@ public final class Client {
         assert bill.getTerms().toJson().equals(terms.toJson()) : bill;
         assert bill.getPayment().getPaymentCard().getNumber().equals("7") : bill;
         assert "new".equals(bill.getAdditionalProperty("note")) == args[1].equals("2") : bill;
-        assert desk.find(Map.of(), null, null, null, null).getResult().equals(bill);
-        PageOfBill bills = desk.bills(Map.of(), null, null, null, null).getResult();
+        assert desk.find(Map.of(), null, null).getResult().equals(bill);
+        PageOfBill bills = desk.bills(Map.of(), null, null).getResult();
         assert bills.getRows().equals(List.of(bill)) : bills;
-        PageOfString names = desk.names(Map.of(), null, null, null, null).getResult();
+        PageOfString names = desk.names(Map.of(), null, null).getResult();
         assert names.getNext().equals("more") : names;
         desk.clear(Map.of(), null, null);
-        assert desk.find(Map.of(), null, null, null, null).getResult() == null;
+        assert desk.find(Map.of(), null, null).getResult() == null;
         try {
             throw new AssertionError(desk.clear(Map.of(), null, null));
         } catch (ApiException e) {

@@ -58,19 +58,6 @@ class OpenApiTest {
     }
 
     @Test
-    void onlyQueriesCanBeCertifiedAndNeedNoSequenceNumber() {
-        JsonNode query = api.get("paths").get("/v1/services/desk/queries/Names").get("post");
-        JsonNode command =
-                api.get("paths").get("/v1/services/desk/operations/Issue").get("post");
-        String answer = "/responses/200/content/application~1json/schema";
-        assertThat(query.get("parameters").findValuesAsText("name")).endsWith("certified", "fromEra");
-        assertThat(query.at(answer + "/properties").has("certificate")).isTrue();
-        assertThat(query.at(answer + "/required").toString()).doesNotContain("seq");
-        assertThat(command.get("parameters").findValuesAsText("name")).doesNotContain("certified");
-        assertThat(command.at(answer + "/required").toString()).contains("seq");
-    }
-
-    @Test
     void scalarsHaveTheirFormatsAndLimits() {
         JsonNode fields = schemas.at("/Bill/properties");
         assertThat(fields.at("/amount/format").asText()).isEqualTo("decimal");

@@ -6,7 +6,6 @@ import com.fasterxml.jackson.databind.json.JsonMapper;
 import io.pbft.protocol.service.Query;
 import io.pbft.protocol.service.TypedOperations;
 import io.pbft.replica.service.TypedService;
-import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
@@ -15,7 +14,6 @@ import java.util.regex.Pattern;
 /** Describes the routes of a typed service in OpenAPI 3.1. */
 public final class OpenApi {
     private static final Object TEXT = Map.of("type", "string");
-    private static final Object BOOLEAN = Map.of("type", "boolean");
     private static final Object LONG = Map.of("type", "integer", "format", "int64");
 
     /** The name of a record never contains a dot. */
@@ -55,18 +53,10 @@ public final class OpenApi {
     private static Object post(Class<?> type, TypedOperations.Schemas schemas) {
         Object ascii = Map.of("type", "string", "pattern", "^[ -~]{1,255}$");
         Object key = Map.of("name", "Idempotency-Key", "in", "header", "schema", ascii);
-        List<Object> parameters = new ArrayList<>(List.of(key, parameter("receipt", BOOLEAN)));
-        boolean isQuery = Query.class.isAssignableFrom(type);
-        if (isQuery) {
-            parameters.addAll(List.of(parameter("certified", BOOLEAN), parameter("fromEra", LONG)));
-        }
+        Object receipt = Map.of("name", "receipt", "in", "query", "schema", Map.of("type", "boolean"));
         Object failure = Map.of("$ref", "#/components/schemas/" + FAILURE);
         Object body = Map.of("required", true, "content", json(schemas.operation(type)));
-        Map<String, Object> result = Map.of("result", schemas.result(type));
-        // A certified answer has no sequence number.
-        Object success = isQuery
-                ? answer(result, "outcome", "result", "timeMillis")
-                : answer(result, "outcome", "result", "seq", "timeMillis");
+        Object success = answer(Map.of("result", schemas.result(type)), "outcome", "result", "seq", "timeMillis");
         Object responses = Map.of(
                 "200", response("The operation was executed.", success),
                 "422", response("The service rejected the operation, which changed nothing.", failure),
@@ -75,22 +65,18 @@ public final class OpenApi {
                 "operationId",
                 type.getSimpleName(),
                 "parameters",
-                parameters,
+                List.of(key, receipt),
                 "requestBody",
                 body,
                 "responses",
                 responses);
     }
 
-    private static Object parameter(String name, Object schema) {
-        return Map.of("name", name, "in", "query", "schema", schema);
-    }
-
     /** Describes the output of {@link Answer#toJson}. */
     private static Object answer(Map<String, Object> specific, String... required) {
         Map<String, Object> fields = new TreeMap<>(specific);
         fields.putAll(Map.of("outcome", TEXT, "seq", LONG, "timeMillis", LONG));
-        fields.putAll(Map.of("receipt", TEXT, "certificate", TEXT, "eras", TEXT, "erasError", TEXT));
+        fields.putAll(Map.of("receipt", TEXT, "eras", TEXT, "erasError", TEXT));
         return Map.of("type", "object", "properties", fields, "required", required, "additionalProperties", true);
     }
 
