@@ -13,6 +13,7 @@ import io.pbft.cli.Replicas;
 import io.pbft.client.ClientConfig;
 import io.pbft.client.PbftClient;
 import io.pbft.crypto.Bytes;
+import io.pbft.protocol.membership.FeatureLevel;
 import io.pbft.protocol.service.Service;
 import io.pbft.replica.Operation;
 import io.pbft.replica.StateMachine;
@@ -61,7 +62,8 @@ class EmbeddedOutcomesTest {
                 .contains("lacks feature level 7");
 
         assertThat(run("upgrade", "activate", "--dir", dir, "--latest"))
-                .contains("Changed pbft-features from 6 to 7", "Changed pbft-outcomes from 1 to 2");
+                .contains(
+                        "Changed pbft-features from 6 to " + FeatureLevel.NEWEST, "Changed pbft-outcomes from 1 to 2");
 
         assertResultSurvivesARestart();
     }
