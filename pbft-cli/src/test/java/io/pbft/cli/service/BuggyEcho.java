@@ -44,7 +44,8 @@ public final class BuggyEcho implements ServiceProvider, StateMachine {
             throw new OutOfMemoryError("simulated");
         }
         if (operation.payload().toUtf8().equals("allocate") && !Boolean.getBoolean(RELEASED)) {
-            return Bytes.utf8("x".repeat(1 << 30));
+            // The work limits miss a size within a text.
+            return Bytes.utf8("%1000000000s".formatted("x"));
         }
         if (operation.payload().toUtf8().equals("released")) {
             return Bytes.utf8(String.valueOf(Boolean.getBoolean(RELEASED)));

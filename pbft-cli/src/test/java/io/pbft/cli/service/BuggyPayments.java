@@ -75,7 +75,8 @@ public final class BuggyPayments extends TypedService {
             return Pattern.matches("((a{1,9}){1,9}){1,9}b", "a".repeat(90)) ? 1 : 0;
         }
         if (bug == Bug.ALLOCATION) {
-            return "x".repeat(1 << 30).length();
+            // The work limits miss a size within a text.
+            return "%1000000000s".formatted("x").length();
         }
         return bug == Bug.SET_ORDER ? firstOfALargeSet() : route;
     }
