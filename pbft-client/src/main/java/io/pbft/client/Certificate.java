@@ -118,7 +118,7 @@ public final class Certificate {
         return verify(EraKeys.of(config), scheme, nowMillis, config.parameters().clockSkewMillis());
     }
 
-    /** Internal. Verifies this certificate for a verifier that knows only the replicas' keys. */
+    /** Internal. Verifies this certificate with only the replicas' keys, as a trust file stores them. */
     @ApiStatus.Internal
     @SuppressWarnings("exports")
     public Verdict verify(EraKeys keys, SignatureScheme scheme, long nowMillis, int skewMillis) {

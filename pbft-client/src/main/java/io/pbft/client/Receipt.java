@@ -134,7 +134,7 @@ public record Receipt(Digest clusterId, ReplyLeaf leaf, Bytes operation, Bytes r
         return verify(EraKeys.of(config), scheme);
     }
 
-    /** Internal. Verifies this receipt for a verifier that knows only the replicas' keys. */
+    /** Internal. Verifies this receipt with only the replicas' keys, as a trust file stores them. */
     @ApiStatus.Internal
     @SuppressWarnings("exports")
     public Verdict verify(EraKeys keys, SignatureScheme scheme) {

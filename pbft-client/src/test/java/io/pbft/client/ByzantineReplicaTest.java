@@ -227,7 +227,7 @@ class ByzantineReplicaTest {
             assertThat(written.result()).isEqualTo(TestCluster.reverse(operation));
             assertThat(written.receipt().orElseThrow().verify(CLUSTER.config(), TestCluster.SCHEME))
                     .isEqualTo(new Receipt.Verdict(true, ""));
-            // These fake replicas certify nothing. CertifiedReadSimulationTest has the liars for that mode.
+            // These fakes cannot certify a read. CertifiedReadSimulationTest covers Byzantine replicas in that mode.
             for (ReadMode mode : EnumSet.complementOf(EnumSet.of(ReadMode.CERTIFIED))) {
                 assertThat(client.query(operation, mode).result()).isEqualTo(TestCluster.reverse(operation));
             }

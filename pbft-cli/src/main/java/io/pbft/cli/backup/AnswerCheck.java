@@ -67,7 +67,7 @@ record AnswerCheck(Optional<KnownEras> known, Optional<TrustFile> trust, Receipt
     VerificationResult verifyAnswer(Bytes content) {
         try {
             SavedAnswer answer = new SavedAnswer(Payloads.fields(content));
-            // If the user asks a question, a gateway must not pass by sending a page instead of the answer.
+            // If the user requires an answer, a valid page of transitions must not pass in its place.
             Optional<Long> pageEnd = answer.pageEnd().filter(_ -> trust.isPresent() && !question.isPresent());
             if (pageEnd.isEmpty() && !question.hasRequest()) {
                 throw CliException.usage(
