@@ -5,6 +5,7 @@ import io.pbft.client.ClientConfig;
 import io.pbft.client.OperationLog;
 import io.pbft.client.OutcomeUnknownException;
 import io.pbft.client.PbftClient;
+import io.pbft.client.ReadMode;
 import io.pbft.client.RejectedException;
 import io.pbft.client.Reply;
 import io.pbft.crypto.Bytes;
@@ -12,6 +13,7 @@ import io.pbft.gateway.Answer;
 import io.pbft.protocol.Limits;
 import io.pbft.protocol.message.client.Request;
 import io.pbft.protocol.service.Bundle;
+import io.pbft.support.cluster.ServiceProbe;
 import java.io.IOException;
 import java.util.ArrayList;
 import java.util.List;
@@ -27,7 +29,7 @@ import org.jspecify.annotations.Nullable;
  *
  * <p>It sends one {@link Bundle} at a time. A bundle is atomic, so the executed operations are always a prefix of the file.
  * After a failure, it halves the bundle, and only the failure of a single operation ends the load. This rule finds a
- * rejected line, adapts to every limit, and serves a service that has no bundles.
+ * rejected line, adapts to every limit, and serves an unpinned service in a cluster with pinned jars.
  *
  * <p>The log has no ID, so it does not compete with a gateway for the client's key.
  */
@@ -87,8 +89,8 @@ final class LineLoader implements OperationLog {
     private final List<Line> waiting = new ArrayList<>();
 
     private Line lastExecuted = Line.START;
-    private int sizeMax;
-    private int size;
+    private int sizeMax = 1;
+    private int size = 1;
     private int failedBundles;
     private int successesAtThisSize;
 
@@ -96,9 +98,6 @@ final class LineLoader implements OperationLog {
         this.reader = reader;
         this.log = log;
         this.config = config;
-        // Replicas would pass a bundle for the unnamed service to that service as one operation.
-        this.sizeMax = log.progress().service().isEmpty() ? 1 : BUNDLE_OPERATIONS_MAX;
-        this.size = sizeMax;
     }
 
     /**
@@ -112,6 +111,7 @@ final class LineLoader implements OperationLog {
             return stop;
         }
         try (PbftClient client = connect()) {
+            stop = enableBundles(client);
             while (stop.isEmpty() && !nextLines(1).isEmpty() && shouldContinue.test(lastExecuted.count())) {
                 Attempt attempt = new Attempt(nextLines(size));
                 client.submitLogged(attempt.operation(), attempt);
@@ -146,7 +146,21 @@ final class LineLoader implements OperationLog {
         }
     }
 
-    /** The client's own deadline is longer, so that {@link #await} reports every timeout. */
+    /** Bundles need proof, because replicas pass a bundle that they do not unpack to the unnamed service as one operation. */
+    private Optional<Stop> enableBundles(PbftClient client) throws IOException {
+        if (log.progress().service().isEmpty()) {
+            return Optional.empty();
+        }
+        Answer answer = awaitAnswer(client.read(ServiceProbe.BUNDLE, ReadMode.FAST_RESULT_ONLY));
+        if (answer.kind() != Answer.Kind.EXECUTED && answer.kind() != Answer.Kind.FAILED) {
+            return Optional.of(new Stop(nextLines(1), answer, false));
+        }
+        sizeMax = ServiceProbe.provesBundles(answer.error()) ? BUNDLE_OPERATIONS_MAX : 1;
+        size = sizeMax;
+        return Optional.empty();
+    }
+
+    /** The client's own deadline is longer, so that {@link #awaitAnswer} reports every timeout. */
     private PbftClient connect() {
         return PbftClient.connectLogged(config.withDeadline(config.deadline().multipliedBy(2)), this);
     }
@@ -167,20 +181,19 @@ final class LineLoader implements OperationLog {
         return List.copyOf(waiting.subList(0, taken));
     }
 
-    private Optional<Stop> await(PbftClient client, Attempt attempt) {
+    private Answer awaitAnswer(CompletableFuture<Reply> call) {
         Answer timeout = new Answer(Answer.Kind.TIMED_OUT, "the replicas did not reply in time", Optional.empty());
-        Answer answer = PbftClient.await(Answer.outcomeOf(attempt.outcome)
+        return PbftClient.await(Answer.outcomeOf(call)
                 .completeOnTimeout(timeout, config.deadline().toMillis(), TimeUnit.MILLISECONDS));
+    }
+
+    private Optional<Stop> await(PbftClient client, Attempt attempt) {
+        Answer answer = awaitAnswer(attempt.outcome);
         List<Line> lines = attempt.lines;
         if (answer.kind() == Answer.Kind.TIMED_OUT || answer.kind() == Answer.Kind.LOST) {
             return Optional.of(new Stop(lines, answer, attempt.isLost(client)));
         }
         boolean isExecuted = answer.kind() == Answer.Kind.EXECUTED;
-        if (isExecuted && lines.size() > 1 && !isResultOfBundle(answer, lines.size())) {
-            // The cluster has no bundles, and its unnamed service accepts any bytes.
-            isExecuted = false;
-            sizeMax = 1;
-        }
         if (isExecuted) {
             lastExecuted = lines.getLast();
             waiting.subList(0, lines.size()).clear();
@@ -188,14 +201,6 @@ final class LineLoader implements OperationLog {
         log.recordExecuted(lastExecuted);
         adaptSize(isExecuted, lines.size());
         return isExecuted || lines.size() > 1 ? Optional.empty() : Optional.of(new Stop(lines, answer, false));
-    }
-
-    private static boolean isResultOfBundle(Answer answer, int operations) {
-        try {
-            return Bundle.results(answer.reply().orElseThrow().result()).size() == operations;
-        } catch (IllegalArgumentException e) {
-            return false;
-        }
     }
 
     /** Each failure slows the growth, so that a permanent limit causes ever fewer failures. */

@@ -101,7 +101,7 @@ class CallLinesTest {
 
         @Override
         public Bytes query(Operation operation, StateView state) {
-            return inner.query(operation, state);
+            return (bundleSizeMax == 0 ? inner : Bundles.over(inner)).query(operation, state);
         }
     }
 
@@ -259,11 +259,11 @@ class CallLinesTest {
     }
 
     @Test
-    void bundleThatADifferentServiceAcceptsDoesNotCountAsExecuted() throws IOException {
+    void clusterWithoutBundlesExecutesNothingButTheLines() throws IOException {
         bundleSizeMax = 0;
         Files.write(file, rows(10));
         assertThat(load().exit()).isZero();
-        assertThat(EXECUTIONS).hasValueLessThanOrEqualTo(4 * 11);
+        assertThat(EXECUTIONS).hasValueLessThanOrEqualTo(4 * 10);
         assertThat(takeHistory()).isEqualTo(rows(10));
     }
 

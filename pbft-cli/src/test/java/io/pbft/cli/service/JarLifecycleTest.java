@@ -287,6 +287,7 @@ class JarLifecycleTest {
         assertThat(run("service", "activate", "--dir", dir, first, "--dry-run")).contains("Nothing was changed");
         run("service", "activate", "--dir", dir, first);
         assertThat(call()).isEqualTo("one");
+        assertLinesTravelInBundles(dir);
         Path backup = certify(dir);
         assertReplays(dir, first);
 
@@ -322,6 +323,19 @@ class JarLifecycleTest {
                 .contains("replica 3 lacks or cannot start the active jar");
         TestJars.pinned(jars(3), 1, "one");
         awaitCaughtUp(3);
+    }
+
+    private void assertLinesTravelInBundles(Path dir) throws IOException {
+        long before = lastCallSeq;
+        run(
+                "call",
+                "--dir",
+                dir,
+                "--service=echo",
+                "--lines",
+                Files.writeString(temp.resolve("rows"), "{}\n".repeat(200)));
+        assertThat(call()).isEqualTo("one");
+        assertThat(lastCallSeq - before).isLessThan(50);
     }
 
     private void assertOptOutIsRefused(Path dir, Path jar) {
