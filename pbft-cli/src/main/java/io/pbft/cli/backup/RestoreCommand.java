@@ -193,6 +193,7 @@ public final class RestoreCommand implements Callable<Integer> {
         }
         clients.ownerRisk().ifPresent(found::add);
         clients.grantRisk().ifPresent(found::add);
+        clients.sharedQuotaRisk().ifPresent(found::add);
         risks.confirm(found);
     }
 

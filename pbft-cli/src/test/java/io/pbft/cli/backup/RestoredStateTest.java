@@ -8,6 +8,7 @@ import io.pbft.checkpoint.tree.StateEntry;
 import io.pbft.cli.ClusterFixture;
 import io.pbft.cli.CommandRun;
 import io.pbft.crypto.Bytes;
+import io.pbft.protocol.ClientQuota;
 import io.pbft.protocol.ClusterConfig;
 import io.pbft.protocol.Rights;
 import io.pbft.protocol.membership.Registration;
@@ -105,6 +106,10 @@ class RestoredStateTest {
             }
             var unused = restorer.finish(0);
         }
+        return backUpAndRestore(source, options);
+    }
+
+    private CommandRun backUpAndRestore(Path source, String... options) {
         Path backup = source.resolve("backup");
         ClusterFixture.run("backup", "--accept-risks", "--dir", source, "--id", 0, backup);
         List<Object> words = new ArrayList<>(List.of("restore", "--config", source.resolve("cluster.json"), backup));
@@ -147,6 +152,43 @@ class RestoredStateTest {
                 .containsPattern("Warning: .* the clients \\[0] will be able to use every service");
 
         assertThat(parent).isEmptyDirectory();
+    }
+
+    /** Clients 0 and 1 share a quota whose change is pending, and client 2 has none. */
+    @Test
+    void everyClientOfAGrantKeepsItsQuota(@TempDir Path source) throws IOException {
+        try (ClusterRestorer restorer =
+                new ClusterRestorer(source, NewCluster.local(4).withClients(3).in(source))) {
+            quotaEntries(0).forEach(entry -> restorer.putSystemEntry(entry.key(), entry.value()));
+            for (int client = 0; client < 2; client++) {
+                restorer.putSystemEntry(
+                        SystemEntry.SHARED_QUOTA.key(ClientTable.encodeLongs(client)), ClientTable.encodeLongs(0));
+            }
+            var unused = restorer.finish(0);
+        }
+
+        CommandRun restore = backUpAndRestore(source, "--accept-risks");
+
+        Path replica = ReplicaFolder.of(parent.resolve("new"), 3).path();
+        try (LmdbStateStore store = LmdbStateStore.open(replica, Runnable::run, failure -> {})) {
+            assertThat(store.systemEntries())
+                    .filteredOn(entry ->
+                            SystemEntry.QUOTA.matches(entry.key()) || SystemEntry.PENDING_QUOTA.matches(entry.key()))
+                    .hasSize(4)
+                    .containsAll(quotaEntries(0))
+                    .containsAll(quotaEntries(1));
+        }
+        assertThat(restore.err()).containsPattern("Warning: .* the clients \\[0, 1] .* own copy");
+    }
+
+    private static List<StateView.Entry> quotaEntries(int client) {
+        WireWriter quota = new WireWriter();
+        new ClientQuota(client, 1_000, 400).put(quota);
+        return List.of(
+                new StateView.Entry(SystemEntry.QUOTA.key(new byte[] {0, 0, 0, (byte) client}), quota.toBytes()),
+                new StateView.Entry(
+                        SystemEntry.PENDING_QUOTA.key(ClientTable.encodeLongs(client)),
+                        ClientTable.encodeLongs(2_000)));
     }
 
     @Test
