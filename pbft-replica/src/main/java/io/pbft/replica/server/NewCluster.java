@@ -59,7 +59,8 @@ public final class NewCluster {
     }
 
     /**
-     * Describes a cluster with one replica per address and one client.
+     * Describes a cluster with one replica per address and one client. All private keys are created on this machine, so an
+     * intruder here would control the cluster. To deploy on several machines, use {@code pbft init --public-key} instead.
      *
      * @param addresses addresses such as {@code a.example:7000}
      * @throws ConfigException if an address is invalid

@@ -78,6 +78,11 @@ public record ServerOptions(
         }
     }
 
+    /**
+     * Returns a copy that rejoins at every start, even if the journal is intact. Remove the option after one start, because
+     * more than f rejoins at a time stop the cluster permanently. Prefer {@code pbft provision --rejoin}, which checks the
+     * journal and the peers, and applies only once.
+     */
     public ServerOptions withRejoin(boolean other) {
         return with(copy -> copy.rejoin = other);
     }
