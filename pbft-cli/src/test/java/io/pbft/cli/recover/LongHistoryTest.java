@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import com.fasterxml.jackson.databind.JsonNode;
+import io.pbft.cli.Eventually;
 import io.pbft.cli.TestToken;
 import io.pbft.cli.backup.BackupHeaders;
 import io.pbft.cli.backup.BackupTrust;
@@ -68,6 +69,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.concurrent.FutureTask;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.stream.IntStream;
 import org.junit.jupiter.api.AfterEach;
@@ -362,9 +364,9 @@ class LongHistoryTest {
     }
 
     /** Returns the only page of the first two proofs, or empty if the query accepts no response. */
-    private Optional<EraProofChain.ProofResponse> download(Duration timeout) throws IOException {
+    private Optional<EraProofChain.ProofResponse> download(ClusterConfig trusted, Duration timeout) throws IOException {
         Path file = directory.resolve("first.eras");
-        return EraHistoryQuery.save(file, new ClientKey(0, key("client")), last, first, 0, 2, timeout)
+        return EraHistoryQuery.save(file, new ClientKey(0, key("client")), last, trusted, 0, 2, timeout)
                 ? EraHistory.read(new DataInputStream(new ByteArrayInputStream(Files.readAllBytes(file))))
                 : Optional.empty();
     }
@@ -374,11 +376,11 @@ class LongHistoryTest {
     void successionsOfASingleReplicaAreNotSaved() throws IOException {
         List<Link> links = LINKS.subList(0, 2);
         serve(1, links, successionTo("intruder", "intruder"));
-        assertThat(download(Duration.ofSeconds(2)).isPresent()).isFalse();
+        assertThat(download(first, Duration.ofSeconds(2)).isPresent()).isFalse();
         assertThat(servedResponses.get()).isPositive();
 
         serve(2, links);
-        assertThat(download(TIMEOUT)).contains(new EraProofChain.ProofResponse(links, List.of()));
+        assertThat(download(first, TIMEOUT)).contains(new EraProofChain.ProofResponse(links, List.of()));
     }
 
     @Test
@@ -389,7 +391,36 @@ class LongHistoryTest {
         serve(1, links, genuine);
         serve(2, List.of(), genuine);
 
-        assertThat(download(TIMEOUT)).contains(new EraProofChain.ProofResponse(links, genuine));
+        assertThat(download(first, TIMEOUT)).contains(new EraProofChain.ProofResponse(links, genuine));
+    }
+
+    /** Returns the first era's configuration as a command rewrites it after a change of the registry. */
+    private static ClusterConfig updatedFirst() {
+        return first.with(new Administrators(1, first.administrators().keys(), 2));
+    }
+
+    /** An updated configuration verifies the links without the earlier successions, but the original one may need them. */
+    @Test
+    void firstResponderCannotOmitSuccessions() throws Exception {
+        List<Link> links = LINKS.subList(0, 2);
+        List<Succession> genuine = successionTo("admin", "earlier");
+        serve(0, links);
+        var download = new FutureTask<>(() -> download(updatedFirst(), TIMEOUT));
+        Thread.startVirtualThread(download);
+        Eventually.holds("replica 0 responds", () -> servedResponses.get() > 0);
+        serve(1, links, genuine);
+        serve(2, links, genuine);
+
+        assertThat(download.get()).contains(new EraProofChain.ProofResponse(links, genuine));
+    }
+
+    @Test
+    void proofsWithoutSuccessionsAreSavedIfNoOtherReplicaResponds() throws IOException {
+        List<Link> links = LINKS.subList(0, 2);
+        serve(0, links);
+
+        assertThat(download(updatedFirst(), Duration.ofSeconds(3)))
+                .contains(new EraProofChain.ProofResponse(links, List.of()));
     }
 
     @Test

@@ -116,7 +116,7 @@ public final class EraHistoryQuery implements FrameHandler {
                 untried.add(offers.getLast());
             }
             for (Offer offer : List.copyOf(untried)) {
-                if (isConfirmed(offer.firstPage().adminKeyChanges(), offers)) {
+                if (isConfirmed(offer.firstPage().adminKeyChanges(), offers, trusted)) {
                     untried.remove(offer);
                     if (downloadProofs(offer, trusted, file)) {
                         return true;
@@ -124,19 +124,26 @@ public final class EraHistoryQuery implements FrameHandler {
                 }
             }
         }
+        // An empty list may lack witnesses, because a replica with neither proofs nor successions does not respond.
+        for (Offer offer : untried) {
+            if (offer.firstPage().adminKeyChanges().isEmpty() && downloadProofs(offer, trusted, file)) {
+                return true;
+            }
+        }
         return false;
     }
 
     /**
      * Returns whether f + 1 replicas have sent these successions. Verification skips unneeded successions, so a faulty
-     * replica could otherwise add megabytes to each page. An empty list needs no witness, because a replica with neither
-     * proofs nor successions does not respond.
+     * replica could otherwise add megabytes to each page, or omit successions that {@code trusted} reflects. The initial
+     * configuration reflects none, so an empty list needs no witness there.
      */
-    private boolean isConfirmed(List<Succession> successions, List<Offer> offers) {
+    private boolean isConfirmed(List<Succession> successions, List<Offer> offers, ClusterConfig trusted) {
         long senders = offers.stream()
                 .filter(offer -> offer.firstPage().adminKeyChanges().equals(successions))
                 .count();
-        return successions.isEmpty() || senders >= witnesses;
+        return senders >= witnesses
+                || (successions.isEmpty() && trusted.administrators().configuration() == 1);
     }
 
     private boolean downloadProofs(Offer offer, ClusterConfig trusted, Path file)
