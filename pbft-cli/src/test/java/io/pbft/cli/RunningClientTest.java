@@ -141,9 +141,10 @@ class RunningClientTest {
                 new KvClient(client).put(Bytes.utf8("trimmed/" + i), Bytes.utf8("x".repeat(200)));
             }
         }
-        assertThat(run("watch", "--dir", dir, "trimmed/", "--after", 0, "--limit", 1, "--timeout", 60))
-                .contains("\ttrimmed/")
-                .doesNotContain("trimmed/0\t");
+        CommandRun oldest = CommandRun.of("watch", "--dir", dir, "trimmed/", "--after=0", "--limit=1", "--timeout=60");
+        assertThat(oldest.exit()).as(oldest.err()).isZero();
+        assertThat(oldest.out()).contains("\ttrimmed/").doesNotContain("trimmed/0\t");
+        assertThat(oldest.err()).contains("skipping the changes up to ");
         CommandRun explicit = CommandRun.of("watch", "--dir", dir, "--after", 1, "--limit", 1, "--timeout", 60);
         assertThat(explicit.exit()).isEqualTo(Exit.NEGATIVE_RESULT);
         assertThat(explicit.err()).contains("no longer retained");

@@ -50,7 +50,7 @@ import picocli.CommandLine.Spec;
             "Examples:",
             "  pbft watch --dir D",
             "  pbft watch --dir D user/ --after 17.0     resume after that change",
-            "  pbft watch --dir D --after 0 --limit 10   the first ten changes",
+            "  pbft watch --dir D --after 0 --limit 10   the ten oldest retained changes",
             "  pbft watch --dir D --service bank         the events of a named service",
             "",
             "To resume without gaps or duplicates, pass the position of the last processed line to" + " --after.",
@@ -258,6 +258,10 @@ public final class WatchCommand implements Callable<Integer> {
                     && !startPosition.isDone()
                     && cause instanceof EventsEndedException ended
                     && ended.reason() == EventsEndedException.Reason.GONE) {
+                spec.commandLine()
+                        .getErr()
+                        .println("pbft: skipping the changes up to " + ended.place()
+                                + ", because they are no longer retained, or precede a migration or restore");
                 subscribe(ended.place());
             } else {
                 exitCode.completeExceptionally(cause);
