@@ -14,14 +14,16 @@ export function encode(request: Payload): Bytes {
   return concat(JSON.stringify(request, encodeExactly));
 }
 
-function encodeExactly(field: string, value: unknown): unknown {
+function encodeExactly(this: Record<string, unknown>, field: string, value: unknown): unknown {
   if (typeof value === 'bigint') {
     return JSON.rawJSON(value.toString());
   }
   if (typeof value === 'number' && !(Math.abs(value) <= Number.MAX_SAFE_INTEGER)) {
     throw new TypeError(`Cannot send the field "${field}", because ${value} is not an exact number. Pass a bigint.`);
   }
-  if (value instanceof Map || value instanceof Set || value instanceof ArrayBuffer || ArrayBuffer.isView(value)) {
+  // The toJSON method of a Buffer has already replaced the value with a plain object.
+  const isBinary = value instanceof ArrayBuffer || ArrayBuffer.isView(value) || ArrayBuffer.isView(this[field]);
+  if (value instanceof Map || value instanceof Set || isBinary) {
     throw new TypeError(`Cannot send the field "${field}" as JSON. Pass a plain object, an array or Base64.`);
   }
   return value;

@@ -156,6 +156,7 @@ test('invalid arguments fail before anything is sent', async (t) => {
     () => gateway.call('bank', { amount: 2 ** 53 }),
     () => gateway.call('bank', { amount: Number.NaN }),
     () => gateway.call('bank', { weeks: new Map([['a', 1]]) }),
+    () => gateway.call('bank', { photo: Buffer.of(1) }),
     () => gateway.call('bank', new ArrayBuffer(1)),
     () => gateway.call('bank', missing),
     () => gateway.call('bank', '"\ud800"'),
