@@ -13,11 +13,14 @@ export interface GatewayOptions {
   timeoutMillis?: number | undefined;
 }
 
-export interface CallOptions extends Abortable {
-  /** The default is a random key. Use your own, such as an order's ID, to retry safely after your program restarts. */
-  idempotencyKey?: string | undefined;
+export interface QueryOptions extends Abortable {
   /** Requests a receipt, with the transitions since the era of this verifier. */
   receiptFor?: Verifier | { era: number } | undefined;
+}
+
+export interface CallOptions extends QueryOptions {
+  /** The default is a random key. Use your own, such as an order's ID, to retry safely after your program restarts. */
+  idempotencyKey?: string | undefined;
 }
 
 /** An answer as the gateway reports it. It is not verified. */
@@ -60,8 +63,7 @@ export class Gateway {
     if (typeof key !== 'string' || !/^[!-~]([ -~]{0,253}[!-~])?$/.test(key)) {
       throw new TypeError('idempotencyKey must have 1 to 255 printable ASCII characters, and no space at either end.');
     }
-    const receipt = receiptFor ? `&receipt=true&fromEra=${receiptFor.era}` : '';
-    const route = `${servicePath(service)}/operations?encoding=hex${receipt}`;
+    const route = `${servicePath(service)}/operations?${parameters(receiptFor)}`;
     const post = { body: encode(request), headers: { 'Idempotency-Key': key } };
     const reply = await this.#endpoint.exchange(route, this.#endpoint.deadline(signal), post);
     const answer = readAnswer<T>(reply);
@@ -82,14 +84,17 @@ export class Gateway {
   }
 
   /**
-   * Runs a query. Its result reflects every operation that has completed.
+   * Runs a query. Its result reflects every operation that has completed. With a receipt, it is ordered like a command.
    *
    * @throws {RejectedError} if the service rejects the query
    * @throws {GatewayError} if the gateway refuses it or does not answer in time
    */
-  async query<T = unknown>(service: string, request: Payload, { signal }: Abortable = {}): Promise<Answer<T>> {
-    const route = `${servicePath(service)}/queries?encoding=hex`;
-    const reply = await this.#endpoint.exchange(route, this.#endpoint.deadline(signal), { body: encode(request) });
+  async query<T = unknown>(service: string, request: Payload, options: QueryOptions = {}): Promise<Answer<T>> {
+    const { receiptFor, signal } = options;
+    const route = `${servicePath(service)}/queries?${parameters(receiptFor)}`;
+    // Without a key, each retry would order the query again.
+    const post = { body: encode(request), headers: receiptFor ? { 'Idempotency-Key': crypto.randomUUID() } : {} };
+    const reply = await this.#endpoint.exchange(route, this.#endpoint.deadline(signal), post);
     return readAnswer<T>(reply) ?? Promise.reject(this.#endpoint.failure(`query '${service}'`, reply, signal));
   }
 
@@ -107,6 +112,10 @@ export class Gateway {
   catchUp(verifier: Verifier, { signal }: Abortable = {}): Promise<void> {
     return fetchEras(this.#endpoint, verifier, signal);
   }
+}
+
+function parameters(receiptFor: QueryOptions['receiptFor']): string {
+  return receiptFor ? `encoding=hex&receipt=true&fromEra=${receiptFor.era}` : 'encoding=hex';
 }
 
 /** Returns the result or throws the rejection, if the reply has one. */

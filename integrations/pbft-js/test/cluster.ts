@@ -44,6 +44,17 @@ test('a rejection has its code, and its receipt proves no success', async () => 
   });
 });
 
+test('a query has a receipt on request, and never executes a command', async () => {
+  const verifier = new Verifier(genesis);
+  const request = { type: 'Titles' };
+  const answer = await gateway.query('agenda', request, { receiptFor: verifier });
+  const verified = await verifier.verify(answer.text, { service: 'agenda', request, maxAgeMillis });
+  assert.deepEqual([verified.result, verified.operation?.seq], [answer.result, answer.seq]);
+  await assert.rejects(gateway.query('agenda', { type: 'Remove', title: 'nothing' }, { receiptFor: verifier }), {
+    code: 'NOT_A_QUERY',
+  });
+});
+
 test('a certificate does not prove that a command was rejected', async () => {
   const request = '{"type":"Remove","title":"nothing"}';
   const headers = { Authorization: `Bearer ${token}` };

@@ -125,6 +125,16 @@ test('query retries without a key, and throws the reason of an abort', async (t)
   await assert.rejects(gateway.query('bank', {}, { signal: controller.signal }), RangeError);
 });
 
+test('query requests a receipt, and repeats its key so that it is ordered once', async (t) => {
+  const { url, requests } = await script(t, broken, executed('1'), executed('2'));
+  const query = () => new Gateway({ url, token }).query('bank', {}, { receiptFor: { era: 3 } });
+  assert.deepEqual([(await query()).result, (await query()).result], [1, 2]);
+  const [first, retry, next] = requests;
+  assert.equal(first?.url, '/v1/services/bank/queries?encoding=hex&receipt=true&fromEra=3');
+  assert.deepEqual(retry, first);
+  assert.notEqual(next?.key, first?.key);
+});
+
 test('numbers keep their digits in both directions', async (t) => {
   const numbers = '[9007199254740991,-9007199254740993,1.10,1.0E-7,0.10000000000000000001,1e400,1.0E21]';
   const { url, requests } = await script(t, executed(numbers), executed('not JSON'));
