@@ -270,7 +270,7 @@ public final class ObserverEndpoint implements AutoCloseable {
         }
         DurableFiles.Content file = new LedgerProver(this::read).export(proof, Long.parseLong(fromEra), warning -> {
             if (!"true".equals(query.get("disclose"))) {
-                throw new RequestException(409, warning + " To get this proof anyway, add disclose=true");
+                throw new RequestException(409, warning + " Otherwise, add disclose=true or upgrade pbft ledger prove");
             }
         });
         exchange.getResponseHeaders().set("Content-Type", BINARY);

@@ -185,7 +185,10 @@ public class TableAuditTest {
             for (String query : List.of("", "&disclose=false", "&disclose")) {
                 HttpResponse<String> refusal = get(http, route + query);
                 assertThat(refusal.statusCode()).isEqualTo(409);
-                assertThat(refusal.body()).contains("certified read", "disclose=true");
+                // The command of 0.10.0 cannot add the parameter, and prints the first 300 characters of a refusal.
+                assertThat(refusal.body())
+                        .contains("certified read", "disclose=true", "upgrade pbft ledger prove")
+                        .hasSizeLessThanOrEqualTo(300);
             }
             assertThat(get(http, route + "&disclose=true").body()).startsWith("PBFTPROF");
         }
