@@ -59,7 +59,7 @@
 
   <properties>
     <!-- The version of every module and package. -->
-    <revision>0.11.0-SNAPSHOT</revision>
+    <revision>0.11.0</revision>
     <maven.compiler.release>25</maven.compiler.release>
     <!-- The profile "main-only" overrides this. -->
     <test.compile.phase>test-compile</test.compile.phase>

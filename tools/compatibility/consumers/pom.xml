@@ -19,7 +19,7 @@
 
   <properties>
     <!-- The version of pbft. ModulesTest checks that it equals the one in the root POM. -->
-    <revision>0.11.0-SNAPSHOT</revision>
+    <revision>0.11.0</revision>
     <maven.compiler.release>25</maven.compiler.release>
     <project.build.sourceEncoding>UTF-8</project.build.sourceEncoding>
     <maven.install.skip>true</maven.install.skip>
