@@ -137,16 +137,21 @@ public final class LogSetup {
             return line.append(System.lineSeparator()).toString();
         }
 
-        /** Returns the innermost frame in pbft or a pinned jar, because an error may not recur with {@code --verbose}. */
+        /**
+         * Returns the innermost frame in pbft or a pinned jar, because an error may not recur with {@code --verbose}. If a jar
+         * has called that frame, the result also names the jar's frame.
+         */
         private static String origin(IThrowableProxy error) {
+            String inPbft = "";
             for (StackTraceElementProxy frame : error.getStackTraceElementProxyArray()) {
                 StackTraceElement element = frame.getStackTraceElement();
-                if (element.getClassName().startsWith("io.pbft.")
-                        || "pinned-jar".equals(element.getClassLoaderName())) {
-                    return " " + frame.getSTEAsString();
+                if ("pinned-jar".equals(element.getClassLoaderName())) {
+                    return inPbft + " " + frame.getSTEAsString();
+                } else if (inPbft.isEmpty() && element.getClassName().startsWith("io.pbft.")) {
+                    inPbft = " " + frame.getSTEAsString();
                 }
             }
-            return "";
+            return inPbft;
         }
 
         /** Messages may quote clients and peers, which must not be able to forge lines or control a terminal. */

@@ -74,6 +74,7 @@ class LogSetupTest {
         Throwable thrownByJdk = catchThrowable(() -> Integer.parseInt("x"));
         Throwable thrownByJar = new OutOfMemoryError();
         thrownByJar.setStackTrace(new StackTraceElement[] {
+            new StackTraceElement("io.pbft.Helper", "format", "Helper.java", 3),
             new StackTraceElement("pinned-jar", null, null, "com.example.Bank", "pay", "Bank.java", 7)
         });
         PrintStream before = System.err;
@@ -89,7 +90,7 @@ class LogSetupTest {
         }
         assertThat(log.toString(StandardCharsets.UTF_8))
                 .containsPattern("Server: halted <- .* at .*LogSetupTest.java:\\d+")
-                .contains("com.example.Bank.pay(Bank.java:7)");
+                .contains("io.pbft.Helper.format(Helper.java:3)", "com.example.Bank.pay(Bank.java:7)");
     }
 
     @Test
