@@ -14,6 +14,7 @@ import io.pbft.cli.PbftProcess;
 import io.pbft.client.ClientConfig;
 import io.pbft.client.PbftClient;
 import io.pbft.client.ReadMode;
+import io.pbft.client.RejectedException;
 import io.pbft.crypto.Bytes;
 import io.pbft.protocol.kv.KvOperation;
 import io.pbft.replica.server.net.FreePorts;
@@ -269,7 +270,14 @@ class MemoryLimitsIT {
                         "done",
                         "done",
                         pipelined(() -> client.submit(put("big", 250_000)))),
-                new Row(server, "large results", 20, "done", "done", pipelined(() -> client.read(GET, ReadMode.FAST))),
+                // A slow read is ordered, and 200 of these results exceed the client's quota.
+                new Row(
+                        server,
+                        "large results",
+                        20,
+                        "done",
+                        "RESULTS_FULL",
+                        pipelined(() -> client.read(GET, ReadMode.FAST))),
                 new Row(admin, "requests", 16, "200", "closed", calls(LIVE)),
                 new Row(admin, "header bytes", 32_000, "200", "closed", headerBytes(16, "GET /health/live")));
     }
@@ -442,8 +450,12 @@ class MemoryLimitsIT {
 
     private static Load pipelined(Supplier<CompletableFuture<?>> call) {
         return (crowd, calls) -> Stream.generate(call).limit(calls).toList().forEach(reply -> {
-            reply.join();
-            crowd.count("done");
+            try {
+                var _ = PbftClient.await(reply);
+                crowd.count("done");
+            } catch (RejectedException e) {
+                crowd.count(e.reason().name());
+            }
         });
     }
 
