@@ -64,6 +64,10 @@ final class CallTracker {
     /** The number of completions handed to the callback executor since {@link #takeCallbackCount} last ran. */
     private int callbackCount;
 
+    /** The highest ticket that was open when {@link #takeStall} last ran. */
+    private long lastCheckedTicket;
+
+    private boolean hasExpiredSinceCheck;
     private boolean closing;
     private int unknownOutcomeCount;
 
@@ -104,6 +108,15 @@ final class CallTracker {
         int dispatched = callbackCount;
         callbackCount = 0;
         return dispatched;
+    }
+
+    /** Returns whether a call has expired, or has stayed open, since the previous invocation. */
+    boolean takeStall() {
+        boolean hasStalled =
+                hasExpiredSinceCheck || openCalls.keySet().stream().anyMatch(ticket -> ticket <= lastCheckedTicket);
+        lastCheckedTicket = openCalls.keySet().stream().reduce(0L, Math::max);
+        hasExpiredSinceCheck = false;
+        return hasStalled;
     }
 
     /** Attributes all further abandoned calls to the closing of the client instead of a deadline. */
@@ -166,7 +179,9 @@ final class CallTracker {
     /** Removes and returns the next expired call, which the core must abandon, or null if there is none. */
     @Nullable
     PendingCall pollExpired(long nowNanos) {
-        return hasExpired(nowNanos) ? callsByDeadline.pollFirst() : null;
+        boolean hasExpired = hasExpired(nowNanos);
+        hasExpiredSinceCheck |= hasExpired;
+        return hasExpired ? callsByDeadline.pollFirst() : null;
     }
 
     void complete(long ticket, AgreedReply agreed) {

@@ -80,6 +80,9 @@ final class ClientLoop implements Network.Listener, Following.SubscriptionContro
      */
     private static final long SESSION_IDLE_NANOS_MAX = TimeUnit.SECONDS.toNanos(1);
 
+    /** See {@link #requestProofsIfStalled}. */
+    private static final long STALL_CHECK_NANOS = TimeUnit.SECONDS.toNanos(1);
+
     /** See {@link #expectCalls}. */
     private static final int EXPECTED_CALLS_MIN = 8;
 
@@ -155,6 +158,7 @@ final class ClientLoop implements Network.Listener, Following.SubscriptionContro
     private long lastTicket;
     private boolean tickScheduled;
     private long idleSinceNanos;
+    private long stallCheckedAtNanos;
     private boolean isSessionDue;
     private long invalidFrameCount;
     private final DeferredReplies laterEraReplies = new DeferredReplies();
@@ -178,6 +182,7 @@ final class ClientLoop implements Network.Listener, Following.SubscriptionContro
         this.readLimit = new OutstandingLimit(config.outstandingMax(), config.outstandingBytesMax());
         this.clock = network.tickTimer().clock();
         this.idleSinceNanos = clock.nanoTime();
+        this.stallCheckedAtNanos = idleSinceNanos;
         this.epochs = new SessionEpochs(clock);
         this.callbacks = new CallbackDispatcher(config.callbacks(), network, config.deadline());
         this.calls = new CallTracker(config, clock, callbacks, this::knownCause);
@@ -423,6 +428,22 @@ final class ClientLoop implements Network.Listener, Following.SubscriptionContro
         areBufferedCallsDue = !bufferedCalls.isEmpty();
         stepCore(new Input.Tick(clock.wallMillis().getAsLong()));
         abandonExpiredCalls(nowNanos);
+        requestProofsIfStalled(nowNanos);
+    }
+
+    /** Replicas ignore the unordered reads of a client with an old membership, so no reply reveals their era. */
+    private void requestProofsIfStalled(long nowNanos) {
+        if (nowNanos - stallCheckedAtNanos < STALL_CHECK_NANOS) {
+            return;
+        }
+        stallCheckedAtNanos = nowNanos;
+        if (calls.takeStall()) {
+            for (int replica : cluster().era().members().ids()) {
+                if (core.isConnected(replica)) {
+                    clusterTracker.repeatedProofRequest(replica).ifPresent(query -> network.send(replica, query));
+                }
+            }
+        }
     }
 
     /** Handles the new calls first and together, so that they share a signature. */

@@ -23,8 +23,8 @@ import org.slf4j.LoggerFactory;
 
 /**
  * Tracks the client's knowledge of the cluster configuration. It starts from {@code cluster.json} and advances through
- * the era transition proofs that replicas send. The client requests proofs when a replica connects and when a reply
- * comes from a later era. Only {@link #current} is thread-safe.
+ * the era transition proofs that replicas send. The client requests proofs when a replica connects, when a reply
+ * comes from a later era, and when a call stalls. Only {@link #current} is thread-safe.
  */
 public final class ClusterConfigTracker {
     private static final Logger LOG = LoggerFactory.getLogger(ClusterConfigTracker.class);
@@ -151,6 +151,11 @@ public final class ClusterConfigTracker {
         proofCursors.remove(replica);
         requeriedReplicas.remove(replica);
         return followsEraChanges ? Optional.of(EraProofChain.encodeRequest(current)) : Optional.empty();
+    }
+
+    /** Like {@link #proofRequest}, but returns empty while a long history may be arriving, which duplicates would delay. */
+    public Optional<Bytes> repeatedProofRequest(int replica) {
+        return isEraConfirmed() && !proofCursors.containsKey(replica) ? proofRequest(replica) : Optional.empty();
     }
 
     /** Returns a proof request if the message shows that the replica has reached a new, unknown era. */
