@@ -5,7 +5,6 @@ import io.pbft.client.ClientConfig;
 import io.pbft.client.OperationLog;
 import io.pbft.client.OutcomeUnknownException;
 import io.pbft.client.PbftClient;
-import io.pbft.client.ReadMode;
 import io.pbft.client.RejectedException;
 import io.pbft.client.Reply;
 import io.pbft.crypto.Bytes;
@@ -15,6 +14,7 @@ import io.pbft.protocol.message.client.Request;
 import io.pbft.protocol.service.Bundle;
 import io.pbft.support.cluster.ServiceProbe;
 import java.io.IOException;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
@@ -151,7 +151,7 @@ final class LineLoader implements OperationLog {
         if (log.progress().service().isEmpty()) {
             return Optional.empty();
         }
-        Answer answer = awaitAnswer(client.read(ServiceProbe.BUNDLE, ReadMode.FAST_RESULT_ONLY));
+        Answer answer = awaitAnswer(client.readWithoutOrdering(ServiceProbe.BUNDLE, clientDeadline()));
         if (answer.kind() != Answer.Kind.EXECUTED && answer.kind() != Answer.Kind.FAILED) {
             return Optional.of(new Stop(nextLines(1), answer, false));
         }
@@ -161,8 +161,12 @@ final class LineLoader implements OperationLog {
     }
 
     /** The client's own deadline is longer, so that {@link #awaitAnswer} reports every timeout. */
+    private Duration clientDeadline() {
+        return config.deadline().multipliedBy(2);
+    }
+
     private PbftClient connect() {
-        return PbftClient.connectLogged(config.withDeadline(config.deadline().multipliedBy(2)), this);
+        return PbftClient.connectLogged(config.withDeadline(clientDeadline()), this);
     }
 
     /** Returns up to {@code count} waiting lines that fit into one request. */
