@@ -34,8 +34,8 @@ final class UnorderedReads {
 
     private record QueuedRead(Bytes operation, boolean linearizable, boolean needsExactSeq) {}
 
-    /** The longest interval between the repetitions of a check, in read timeouts. */
-    private static final int CHECK_BACKOFF_MAX = 8;
+    /** The longest interval between the repetitions of a read, in read timeouts. */
+    private static final int BACKOFF_MAX = 8;
 
     private final Supplier<ClientCoreConfig> config;
     private final ReplicaTracker replicas;
@@ -123,10 +123,10 @@ final class UnorderedReads {
 
     /** Until the session is open, ordering is no faster than waiting for connections, and a ledger budget may prevent it. */
     void sendQueued(long tick, boolean sessionOpen, Effects out) {
-        if (sessionOpen) {
+        int reachable = replicas.connectedIds().size();
+        if (sessionOpen || reachable >= replicas.quorum().quorum()) {
             unblock();
         }
-        int reachable = replicas.connectedIds().size();
         while (!queue.isEmpty() && inFlight.size() < config.get().readsInFlightMax()) {
             Map.Entry<Long, QueuedRead> entry = queue.pollFirstEntry();
             QueuedRead read = entry.getValue();
@@ -243,7 +243,9 @@ final class UnorderedReads {
         long timeoutTicks = config.get().readTimeoutTicks()
                 + 2L * replicas.distanceMillis() / config.get().tickMillis();
         for (ReadInFlight read : List.copyOf(inFlight.values())) {
-            if (checking.contains(read.ticket)) {
+            // A new attempt would discard the late replies, so the read would never complete in a slow cluster.
+            boolean awaitsReplies = neverOrdered.containsKey(read.ticket) && read.waitingSinceTick < 0;
+            if (checking.contains(read.ticket) || awaitsReplies) {
                 repeatWhenDue(read, timeoutTicks, tick, out);
             } else if (read.sentAtTick + timeoutTicks <= tick) {
                 fallBackToOrdering(read);
@@ -255,7 +257,7 @@ final class UnorderedReads {
 
     /** Replicas may drop a read. The nonce stays the same so that late replies count, and the interval doubles. */
     private void repeatWhenDue(ReadInFlight read, long timeoutTicks, long tick, Effects out) {
-        long intervalTicks = Math.min(read.repeatedAtTick - read.sentAtTick, CHECK_BACKOFF_MAX * timeoutTicks);
+        long intervalTicks = Math.min(read.repeatedAtTick - read.sentAtTick, BACKOFF_MAX * timeoutTicks);
         if (tick - read.repeatedAtTick >= Math.max(timeoutTicks, intervalTicks)) {
             read.repeatedAtTick = tick;
             replicas.connectedIds().stream()

@@ -177,13 +177,13 @@ class UnorderedReadsTest extends ClientCoreFixture {
     void readThatMustNotBeOrderedIsRepeatedUntilItCompletesOrIsAbandoned() {
         step(new Input.Read(1, OP, true, false, false));
         assertThat(ticks(config.readTimeoutTicks()))
-                .contains(new Effect.SendUnsigned(0, new ReadRequest(NONCE + 2, true, true, OP)));
+                .contains(new Effect.SendUnsigned(0, new ReadRequest(NONCE + 1, true, true, OP)));
         step(new Input.ConnectionChanged(2, false));
         assertThat(step(new Input.ConnectionChanged(3, false))).isEmpty();
         step(new Input.ConnectionChanged(2, true));
-        receive(0, read(3, 7, "value"));
-        receive(1, read(3, 7, "value"));
-        assertThat(receive(2, read(3, 7, "value")))
+        receive(0, read(2, 7, "value"));
+        receive(1, read(2, 7, "value"));
+        assertThat(receive(2, read(2, 7, "value")))
                 .hasOnlyElementsOfType(Effect.CompleteRead.class)
                 .hasSize(1);
 
@@ -191,6 +191,26 @@ class UnorderedReadsTest extends ClientCoreFixture {
         assertThat(step(new Input.Read(2, OP, true, false, false))).isEmpty();
         assertThat(step(new Input.AbandonCall(2))).containsExactly(new Effect.FailCall(2, CallFailure.READ_UNANSWERED));
         assertThat(core.report().readFallbacks()).isZero();
+    }
+
+    @Test
+    void readThatMustNotBeOrderedAcceptsLateReplies() {
+        step(new Input.Read(1, OP, true, false, false));
+        receive(0, read(1, 7, "value"));
+        ticks(3 * config.readTimeoutTicks());
+        receive(1, read(1, 7, "value"));
+        assertThat(receive(2, read(1, 7, "value"))).singleElement().isInstanceOf(Effect.CompleteRead.class);
+    }
+
+    /** A restarted gateway opens its session only after such a read has completed. */
+    @Test
+    void readThatMustNotBeOrderedIsRepeatedWithoutASession() {
+        step(new Input.SessionStarted(EPOCH + 1, true));
+        step(new Input.Read(1, OP, true, false, false));
+        receive(0, read(1, 5, "a"));
+        receive(1, read(1, 6, "b"));
+        assertThat(receive(2, read(1, 7, "c")))
+                .contains(new Effect.SendUnsigned(0, new ReadRequest(NONCE + 2, true, true, OP)));
     }
 
     /** Starts like a real client, with a session probe and a first connection. */
