@@ -80,8 +80,8 @@ final class ClientLoop implements Network.Listener, Following.SubscriptionContro
      */
     private static final long SESSION_IDLE_NANOS_MAX = TimeUnit.SECONDS.toNanos(1);
 
-    /** See {@link #requestProofsIfStalled}. */
-    private static final long STALL_CHECK_NANOS = TimeUnit.SECONDS.toNanos(1);
+    /** See {@link #pollForLaterEra}. */
+    private static final long ERA_POLL_NANOS = TimeUnit.SECONDS.toNanos(1);
 
     /** See {@link #expectCalls}. */
     private static final int EXPECTED_CALLS_MIN = 8;
@@ -158,7 +158,7 @@ final class ClientLoop implements Network.Listener, Following.SubscriptionContro
     private long lastTicket;
     private boolean tickScheduled;
     private long idleSinceNanos;
-    private long stallCheckedAtNanos;
+    private long eraPolledAtNanos;
     private boolean isSessionDue;
     private long invalidFrameCount;
     private final DeferredReplies laterEraReplies = new DeferredReplies();
@@ -182,7 +182,7 @@ final class ClientLoop implements Network.Listener, Following.SubscriptionContro
         this.readLimit = new OutstandingLimit(config.outstandingMax(), config.outstandingBytesMax());
         this.clock = network.tickTimer().clock();
         this.idleSinceNanos = clock.nanoTime();
-        this.stallCheckedAtNanos = idleSinceNanos;
+        this.eraPolledAtNanos = idleSinceNanos;
         this.epochs = new SessionEpochs(clock);
         this.callbacks = new CallbackDispatcher(config.callbacks(), network, config.deadline());
         this.calls = new CallTracker(config, clock, callbacks, this::knownCause);
@@ -428,16 +428,16 @@ final class ClientLoop implements Network.Listener, Following.SubscriptionContro
         areBufferedCallsDue = !bufferedCalls.isEmpty();
         stepCore(new Input.Tick(clock.wallMillis().getAsLong()));
         abandonExpiredCalls(nowNanos);
-        requestProofsIfStalled(nowNanos);
+        pollForLaterEra(nowNanos);
     }
 
-    /** Replicas ignore the unordered reads of a client with an old membership, so no reply reveals their era. */
-    private void requestProofsIfStalled(long nowNanos) {
-        if (nowNanos - stallCheckedAtNanos < STALL_CHECK_NANOS) {
+    /** Replicas ignore the unordered reads and horizon queries of a client with an old membership, and events name no era. */
+    private void pollForLaterEra(long nowNanos) {
+        if (nowNanos - eraPolledAtNanos < ERA_POLL_NANOS) {
             return;
         }
-        stallCheckedAtNanos = nowNanos;
-        if (calls.takeStall()) {
+        eraPolledAtNanos = nowNanos;
+        if (calls.takeStall() || core.hasSubscriptions()) {
             for (int replica : cluster().era().members().ids()) {
                 if (core.isConnected(replica)) {
                     clusterTracker.repeatedProofRequest(replica).ifPresent(query -> network.send(replica, query));

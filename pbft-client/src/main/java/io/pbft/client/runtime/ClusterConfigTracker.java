@@ -24,7 +24,7 @@ import org.slf4j.LoggerFactory;
 /**
  * Tracks the client's knowledge of the cluster configuration. It starts from {@code cluster.json} and advances through
  * the era transition proofs that replicas send. The client requests proofs when a replica connects, when a reply
- * comes from a later era, and when a call stalls. Only {@link #current} is thread-safe.
+ * comes from a later era, and while calls or subscriptions wait. Only {@link #current} is thread-safe.
  */
 public final class ClusterConfigTracker {
     private static final Logger LOG = LoggerFactory.getLogger(ClusterConfigTracker.class);
@@ -155,7 +155,9 @@ public final class ClusterConfigTracker {
 
     /** Like {@link #proofRequest}, but returns empty while a long history may be arriving, which duplicates would delay. */
     public Optional<Bytes> repeatedProofRequest(int replica) {
-        return isEraConfirmed() && !proofCursors.containsKey(replica) ? proofRequest(replica) : Optional.empty();
+        boolean isAhead =
+                announcedEras.getOrDefault(replica, 0L) > current.era().number();
+        return isAhead || proofCursors.containsKey(replica) ? Optional.empty() : proofRequest(replica);
     }
 
     /** Returns a proof request if the message shows that the replica has reached a new, unknown era. */
