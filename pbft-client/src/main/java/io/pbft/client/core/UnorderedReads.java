@@ -243,11 +243,11 @@ final class UnorderedReads {
         long timeoutTicks = config.get().readTimeoutTicks()
                 + 2L * replicas.distanceMillis() / config.get().tickMillis();
         for (ReadInFlight read : List.copyOf(inFlight.values())) {
-            // A new attempt would discard the late replies, so the read would never complete in a slow cluster.
-            boolean awaitsReplies = neverOrdered.containsKey(read.ticket) && read.waitingSinceTick < 0;
-            if (checking.contains(read.ticket) || awaitsReplies) {
+            // A new attempt discards late replies, so a read that is never ordered waits for enough of them first.
+            long timeoutStart = neverOrdered.containsKey(read.ticket) ? read.waitingSinceTick : read.sentAtTick;
+            if (checking.contains(read.ticket) || timeoutStart < 0) {
                 repeatWhenDue(read, timeoutTicks, tick, out);
-            } else if (read.sentAtTick + timeoutTicks <= tick) {
+            } else if (timeoutStart + timeoutTicks <= tick) {
                 fallBackToOrdering(read);
             } else if (read.waitingSinceTick >= 0) {
                 limitWait(read, tick, out);

@@ -202,6 +202,17 @@ class UnorderedReadsTest extends ClientCoreFixture {
         assertThat(receive(2, read(1, 7, "value"))).singleElement().isInstanceOf(Effect.CompleteRead.class);
     }
 
+    @Test
+    void faultyReplicaCannotRestartASlowReadThatMustNotBeOrdered() {
+        step(new Input.Read(1, OP, true, false, false));
+        receive(3, read(1, 9_999, "false"));
+        ticks(2 * config.readTimeoutTicks());
+        receive(0, read(1, 7, "value"));
+        receive(1, read(1, 7, "value"));
+        ticks(1);
+        assertThat(receive(2, read(1, 7, "value"))).singleElement().isInstanceOf(Effect.CompleteRead.class);
+    }
+
     /** A restarted gateway opens its session only after such a read has completed. */
     @Test
     void readThatMustNotBeOrderedIsRepeatedWithoutASession() {
