@@ -8,6 +8,7 @@ import io.pbft.protocol.service.TypedOperations;
 import java.util.Comparator;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.Optional;
 import java.util.TreeMap;
 import java.util.TreeSet;
@@ -34,6 +35,9 @@ final class UnorderedReads {
 
     private record QueuedRead(Bytes operation, boolean linearizable, boolean needsExactSeq) {}
 
+    /** @param timeouts the number of attempts that have waited in vain for the remaining replicas */
+    private record NeverOrderedRead(QueuedRead read, int timeouts) {}
+
     /** The longest interval between the repetitions of a read, in read timeouts. */
     private static final int BACKOFF_MAX = 8;
 
@@ -55,7 +59,7 @@ final class UnorderedReads {
     private final TreeMap<Long, Long> nonceOfTicket = new TreeMap<>();
 
     /** The reads that must not be ordered, by ticket. They are blocked instead, and so are sent again. */
-    private final TreeMap<Long, QueuedRead> neverOrdered = new TreeMap<>();
+    private final TreeMap<Long, NeverOrderedRead> neverOrdered = new TreeMap<>();
 
     /** The tickets whose current stale read only checks that they are queries. */
     private final TreeSet<Long> checking = new TreeSet<>();
@@ -92,7 +96,7 @@ final class UnorderedReads {
     void submit(Input.Read read) {
         submit(read.ticket(), read.operation(), read.linearizable(), read.needsExactSeq());
         if (!read.mayBeOrdered()) {
-            neverOrdered.put(read.ticket(), queue.get(read.ticket()));
+            neverOrdered.put(read.ticket(), new NeverOrderedRead(Objects.requireNonNull(queue.get(read.ticket())), 0));
         }
     }
 
@@ -243,15 +247,32 @@ final class UnorderedReads {
         long timeoutTicks = config.get().readTimeoutTicks()
                 + 2L * replicas.distanceMillis() / config.get().tickMillis();
         for (ReadInFlight read : List.copyOf(inFlight.values())) {
-            // A new attempt discards late replies, so a read that is never ordered waits for enough of them first.
-            long timeoutStart = neverOrdered.containsKey(read.ticket) ? read.waitingSinceTick : read.sentAtTick;
-            if (checking.contains(read.ticket) || timeoutStart < 0) {
+            NeverOrderedRead repeated = neverOrdered.get(read.ticket);
+            if (repeated != null) {
+                awaitLateReplies(read, repeated, timeoutTicks, tick, out);
+            } else if (checking.contains(read.ticket)) {
                 repeatWhenDue(read, timeoutTicks, tick, out);
-            } else if (timeoutStart + timeoutTicks <= tick) {
+            } else if (read.sentAtTick + timeoutTicks <= tick) {
                 fallBackToOrdering(read);
             } else if (read.waitingSinceTick >= 0) {
                 limitWait(read, tick, out);
             }
+        }
+    }
+
+    /**
+     * Restarts a read that is never ordered only while it depends on replicas that may be faulty. A restart discards their
+     * late replies, which a false reply makes necessary, so the timeout doubles until it covers every correct replica.
+     */
+    private void awaitLateReplies(
+            ReadInFlight read, NeverOrderedRead repeated, long timeoutTicks, long tick, Effects out) {
+        if (read.waitingSinceTick < 0) {
+            repeatWhenDue(read, timeoutTicks, tick, out);
+        } else if (read.waitingSinceTick + (timeoutTicks << repeated.timeouts()) <= tick) {
+            neverOrdered.put(read.ticket, new NeverOrderedRead(repeated.read(), repeated.timeouts() + 1));
+            fallBackToOrdering(read);
+        } else if (read.supportedReply(replicas.quorum()).isPresent()) {
+            limitWait(read, tick, out);
         }
     }
 
@@ -336,9 +357,9 @@ final class UnorderedReads {
     }
 
     private void order(long ticket, Bytes operation, boolean isQuery) {
-        QueuedRead repeated = neverOrdered.get(ticket);
+        NeverOrderedRead repeated = neverOrdered.get(ticket);
         if (repeated != null) {
-            blocked.put(ticket, repeated);
+            blocked.put(ticket, repeated.read());
         } else if (!isQuery && !isAdministrator() && TypedOperations.mayBeCommand(operation)) {
             checking.add(ticket);
             submit(ticket, operation, false, false);

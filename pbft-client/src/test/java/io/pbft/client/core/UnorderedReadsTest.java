@@ -213,6 +213,23 @@ class UnorderedReadsTest extends ClientCoreFixture {
         assertThat(receive(2, read(1, 7, "value"))).singleElement().isInstanceOf(Effect.CompleteRead.class);
     }
 
+    /** The third correct reply is needed, however distant its sender is. */
+    @Test
+    void readThatMustNotBeOrderedWaitsTwiceAsLongAfterEachTimeout() {
+        step(new Input.Read(1, OP, true, false, false));
+        for (int attempt = 1; attempt <= 3; attempt++) {
+            receive(3, read(attempt, 9_999, "false"));
+            receive(0, read(attempt, 7, "value"));
+            receive(1, read(attempt, 7, "value"));
+            assertThat(ticks((config.readTimeoutTicks() << (attempt - 1)) - 1)).isEmpty();
+            if (attempt < 3) {
+                assertThat(ticks(1))
+                        .contains(new Effect.SendUnsigned(0, new ReadRequest(NONCE + attempt + 1, true, true, OP)));
+            }
+        }
+        assertThat(receive(2, read(3, 7, "value"))).singleElement().isInstanceOf(Effect.CompleteRead.class);
+    }
+
     /** A restarted gateway opens its session only after such a read has completed. */
     @Test
     void readThatMustNotBeOrderedIsRepeatedWithoutASession() {
