@@ -223,7 +223,11 @@ public final class ClusterMonitor implements AutoCloseable {
                 sender.send(NodeId.replica(other), Lane.PRIORITY, StatusCodec.encodeRequest(nonce));
             }
         }
-        problemLog.logProblemChanges(status, probeResults(), nanoClock.getAsLong());
+        List<ProbeResult> peers = addresses.keySet().stream()
+                .filter(id -> id != self)
+                .map(id -> peerResult(id, status))
+                .toList();
+        problemLog.logProblemChanges(status, peers, nanoClock.getAsLong());
         divergence.update(divergentBatch.get());
     }
 
@@ -450,25 +454,23 @@ public final class ClusterMonitor implements AutoCloseable {
 
     /** Returns the latest probe result for every replica, including this one. */
     public List<ProbeResult> probeResults() {
-        long now = nanoClock.getAsLong();
-        HealthReport localReport = healthReport();
+        HealthReport own = healthReport();
         List<ProbeResult> probes = new ArrayList<>();
-        for (int id : addresses.keySet()) {
-            String address = Objects.requireNonNull(addresses.get(id));
-            PeerReport response = peerReports.get(id);
-            boolean connected = localReport.status().connectedReplicas().contains(id);
-            if (id == self) {
-                probes.add(ProbeResult.of(id, address, localReport, 0, 0));
-            } else if (!connected) {
-                probes.add(ProbeResult.unreachable(id, address, ProbeResult.NOT_CONNECTED));
-            } else if (response == null || now - response.receivedNanos() > REPORT_AGE_NANOS_MAX) {
-                probes.add(ProbeResult.silent(id, address));
-            } else {
-                probes.add(ProbeResult.of(
-                        id, address, response.report(), response.clockOffsetMillis(), response.roundTripMillis()));
-            }
-        }
+        addresses.forEach((id, address) ->
+                probes.add(id == self ? ProbeResult.of(id, address, own, 0, 0) : peerResult(id, own.status())));
         return probes;
+    }
+
+    private ProbeResult peerResult(int id, ReplicaStatus own) {
+        String address = Objects.requireNonNull(addresses.get(id));
+        if (!own.connectedReplicas().contains(id)) {
+            return ProbeResult.unreachable(id, address, ProbeResult.NOT_CONNECTED);
+        }
+        PeerReport response = peerReports.get(id);
+        if (response == null || nanoClock.getAsLong() - response.receivedNanos() > REPORT_AGE_NANOS_MAX) {
+            return ProbeResult.silent(id, address);
+        }
+        return ProbeResult.of(id, address, response.report(), response.clockOffsetMillis(), response.roundTripMillis());
     }
 
     public static String buildVersion() {

@@ -59,9 +59,6 @@ final class PeerProblemLog {
                         + " other replicas that it needs" + noQuorumHint,
                 "has a quorum again");
         for (ProbeResult other : others) {
-            if (other.id() == self) {
-                continue;
-            }
             logTransition(
                     "away " + other.id(),
                     !local.connectedReplicas().contains(other.id()),

@@ -12,6 +12,7 @@ import io.pbft.replica.server.NewCluster;
 import io.pbft.replica.server.ReplicaStatus;
 import io.pbft.replica.server.net.ListenAddress;
 import io.pbft.replica.server.testing.HealthReports;
+import io.pbft.replica.votes.VoteReport;
 import io.pbft.transport.InboundConnection;
 import java.io.IOException;
 import java.net.InetSocketAddress;
@@ -21,6 +22,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.concurrent.Semaphore;
 import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicInteger;
 import java.util.stream.LongStream;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
@@ -167,6 +169,24 @@ class ReadinessTest {
             assertThat(polled)
                     .as("a second request would discard the response to the first")
                     .containsExactly(2);
+        }
+    }
+
+    /** A report reads files and verifies the signatures of the peers' last votes. */
+    @Test
+    void monitorBuildsItsOwnReportOnlyOnRequest(@TempDir Path folder) {
+        AtomicInteger reports = new AtomicInteger();
+        try (ClusterMonitor watch = new ClusterMonitor(
+                0,
+                NewCluster.at(List.of("a:1", "b:2", "c:3", "d:4")).in(folder),
+                (to, lane, frame) -> true,
+                () -> status("NORMAL", 3, 64),
+                folder)) {
+            watch.setVoteSource(() -> new VoteReport(reports.incrementAndGet(), List.of(), true));
+            watch.tick();
+            assertThat(reports).hasValue(0);
+            assertThat(watch.probeResults()).extracting(ProbeResult::id).containsExactly(0, 1, 2, 3);
+            assertThat(reports).hasValue(1);
         }
     }
 
