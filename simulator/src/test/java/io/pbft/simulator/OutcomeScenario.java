@@ -9,7 +9,6 @@ import io.pbft.crypto.Digest;
 import io.pbft.protocol.Place;
 import io.pbft.protocol.Statement;
 import io.pbft.protocol.governance.Action;
-import io.pbft.protocol.membership.FeatureLevel;
 import io.pbft.protocol.message.OutcomeVote;
 import io.pbft.protocol.message.client.FollowRequest;
 import io.pbft.protocol.message.client.ReadRequest;
@@ -69,8 +68,8 @@ public final class OutcomeScenario {
     }
 
     /** Returns the first violation as {@code CHECK: TEXT}, or an empty string if the run passed. */
-    public static String firstViolation(long seed) {
-        return firstViolation(seed, FeatureLevel.NEWEST, () -> {});
+    public static String firstViolation(long seed, int level) {
+        return firstViolation(seed, level, () -> {});
     }
 
     /** @param onRepaired runs whenever the cluster has stopped and continues after a repair */

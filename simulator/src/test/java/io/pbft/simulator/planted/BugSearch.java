@@ -130,7 +130,7 @@ public final class BugSearch implements LongFunction<String> {
             return RepairScenario.firstViolation(seed);
         }
         if (outcomes) {
-            return OutcomeScenario.firstViolation(seed);
+            return OutcomeScenario.firstViolation(seed, base.featureLevel());
         }
         if (exclusion) {
             return ConfirmationDelay.firstViolation(seed);
